@@ -21,27 +21,65 @@ static const struct refusal without_host = {400, "bad_request",
 static const struct refusal two_lengths = {
     400, "bad_request", "a body has one length: Content-Length, or Transfer-Encoding"};
 
-struct counted {
-    unsigned hosts, lengths; /* headers that there may be one of */
-    size_t bytes;            /* of the connection's memory that all of them take */
+/* What is looked at, in one walk: a lookup by name is a walk of its own. */
+enum named {
+    HOST,
+    COOKIE,
+    ORIGIN,
+    UPGRADE,
+    AUTHORIZATION,
+    IF_NONE_MATCH,
+    LAST_EVENT_ID,
+    CONTENT_LENGTH,
+    CONSUL_TOKEN,
+    FETCH_SITE,
+    TRANSFER_ENCODING,
+    NAMED,
 };
 
-static enum MHD_Result count(void *cls, enum MHD_ValueKind kind, const char *name,
-                             const char *value)
+#define NAME(text)                                                                                 \
+    {                                                                                              \
+        sizeof(text) - 1, text                                                                     \
+    }
+static const struct {
+    size_t len;
+    const char *text;
+} names[NAMED] = {
+    [HOST] = NAME(MHD_HTTP_HEADER_HOST),
+    [COOKIE] = NAME(MHD_HTTP_HEADER_COOKIE),
+    [ORIGIN] = NAME("Origin"),
+    [UPGRADE] = NAME(MHD_HTTP_HEADER_UPGRADE),
+    [AUTHORIZATION] = NAME(MHD_HTTP_HEADER_AUTHORIZATION),
+    [IF_NONE_MATCH] = NAME(MHD_HTTP_HEADER_IF_NONE_MATCH),
+    [LAST_EVENT_ID] = NAME("Last-Event-ID"),
+    [CONTENT_LENGTH] = NAME(MHD_HTTP_HEADER_CONTENT_LENGTH),
+    [CONSUL_TOKEN] = NAME("X-Consul-Token"),
+    [FETCH_SITE] = NAME("Sec-Fetch-Site"),
+    [TRANSFER_ENCODING] = NAME(MHD_HTTP_HEADER_TRANSFER_ENCODING),
+};
+
+struct head {
+    const char *said[NAMED]; /* the first of that name; NULL: there is none */
+    unsigned times[NAMED];
+    size_t bytes; /* of the connection's memory that all of them take */
+};
+
+static enum MHD_Result take(void *cls, enum MHD_ValueKind kind, const char *name, const char *value)
 {
-    struct counted *c = cls;
+    struct head *h = cls;
+    size_t len = strlen(name);
 
     (void)kind;
-    c->bytes += strlen(name) + strlen(value ? value : "") + SERVER_HEADER_COST;
-    c->hosts += strcasecmp(name, MHD_HTTP_HEADER_HOST) == 0;
-    c->lengths += strcasecmp(name, MHD_HTTP_HEADER_CONTENT_LENGTH) == 0 ||
-                  strcasecmp(name, MHD_HTTP_HEADER_TRANSFER_ENCODING) == 0;
+    value = value ? value : "";
+    h->bytes += len + strlen(value) + SERVER_HEADER_COST;
+    for (unsigned i = 0; i < NAMED; i++) {
+        if (names[i].len != len || strcasecmp(names[i].text, name) != 0)
+            continue;
+        if (h->times[i]++ == 0)
+            h->said[i] = value;
+        break;
+    }
     return MHD_YES;
-}
-
-static const char *header(struct visit *v, const char *name)
-{
-    return MHD_lookup_connection_value(v->connection, MHD_HEADER_KIND, name);
 }
 
 static struct bytes kept(struct visit *v, const char *value)
@@ -74,18 +112,16 @@ void server_read_target(struct visit *v)
         v->refused = refuse_unaided(v);
 }
 
-static const struct refusal *find_fault(struct visit *v, const char *version)
+static const struct refusal *find_fault(struct visit *v, const struct head *h, const char *version)
 {
-    const char *length = header(v, MHD_HTTP_HEADER_CONTENT_LENGTH);
-    struct counted c = {0};
+    const char *length = h->said[CONTENT_LENGTH];
     uint64_t bytes = 0;
 
-    MHD_get_connection_values(v->connection, MHD_HEADER_KIND, count, &c);
-    if (strlen(v->raw) + c.bytes > SERVER_MEMORY - SERVER_ANSWER_MEMORY)
+    if (strlen(v->raw) + h->bytes > SERVER_MEMORY - SERVER_ANSWER_MEMORY)
         return refuse_unaided(v);
-    if (c.hosts > 1 || (c.hosts == 0 && strcmp(version, MHD_HTTP_VERSION_1_0) != 0))
+    if (h->times[HOST] > 1 || (!h->said[HOST] && strcmp(version, MHD_HTTP_VERSION_1_0) != 0))
         return &without_host;
-    if (c.lengths > 1)
+    if (h->times[CONTENT_LENGTH] + h->times[TRANSFER_ENCODING] > 1)
         return &two_lengths;
     if (length && (read_number(bytes_str(length), &bytes) != 0 || bytes > SERVER_BODY_MAX))
         return &server_too_large;
@@ -103,21 +139,21 @@ static bool is_own_origin(const char *origin, const char *host)
 
 /* Browsers say where a request comes from, and pages cannot make them lie. Sec-Fetch-Site is not sent where there is
  * neither TLS nor a loopback address. */
-static bool is_from_page(struct visit *v)
+static bool is_from_page(const struct head *h)
 {
-    const char *site = header(v, "Sec-Fetch-Site"), *origin = header(v, "Origin");
+    const char *site = h->said[FETCH_SITE], *origin = h->said[ORIGIN];
 
     if (site && strcmp(site, "none") != 0 && strcmp(site, "same-origin") != 0)
         return true;
-    return origin && !is_own_origin(origin, header(v, MHD_HTTP_HEADER_HOST));
+    return origin && !is_own_origin(origin, h->said[HOST]);
 }
 
 /* The cookie of who has signed in. */
-static struct bytes session(struct visit *v)
+static struct bytes session(struct visit *v, const struct head *h)
 {
     char name[SESSION_NAME_SIZE];
 
-    if (!header(v, MHD_HTTP_HEADER_COOKIE)) /* most are no browser's */
+    if (!h->said[COOKIE]) /* most are no browser's */
         return (struct bytes){0};
     session_name(name, &v->x.hub->self);
     return kept(v, MHD_lookup_connection_value(v->connection, MHD_COOKIE_KIND, name));
@@ -137,24 +173,27 @@ static void read_client(struct visit *v, const char *method)
 
 void server_read_head(struct visit *v, const char *method, const char *version)
 {
-    const char *token = header(v, "X-Consul-Token"), *bearer = header(v, "Authorization");
-    const char *host = header(v, MHD_HTTP_HEADER_HOST);
+    struct head h = {0};
+
+    MHD_get_connection_values(v->connection, MHD_HEADER_KIND, take, &h);
+    const char *token = h.said[CONSUL_TOKEN], *bearer = h.said[AUTHORIZATION];
+    const char *host = h.said[HOST], *upgrade = h.said[UPGRADE];
 
     v->read = true;
     v->x.method = route_method(method);
     if (!token && bearer && strncasecmp(bearer, "Bearer ", 7) == 0)
         token = bearer + 7;
-    v->x.known = kept(v, header(v, "If-None-Match"));
-    v->x.last_event = kept(v, header(v, "Last-Event-ID"));
+    v->x.known = kept(v, h.said[IF_NONE_MATCH]);
+    v->x.last_event = kept(v, h.said[LAST_EVENT_ID]);
     v->x.token = kept(v, token);
-    v->x.session = session(v);
+    v->x.session = session(v, &h);
     v->x.secure =
         MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
-    v->x.from_page = is_from_page(v);
-    v->x.upgrades = socket_is_asked_for(v->connection);
+    v->x.from_page = is_from_page(&h);
+    v->x.upgrades = upgrade && strcasecmp(upgrade, "websocket") == 0;
     if (host && !allowed_hosts_has(server_config_of(v)->hosts, host)) /* no browser leaves it out */
         v->x.stranger = kept(v, host);
     read_client(v, method);
     if (!v->refused)
-        v->refused = find_fault(v, version);
+        v->refused = find_fault(v, &h, version);
 }

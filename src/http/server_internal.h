@@ -113,9 +113,7 @@ extern const struct refusal server_too_much; /* it is answered already: the conn
 /* server_stream.c: begins to answer a stream with server-sent events. */
 enum MHD_Result server_stream(struct visit *v);
 
-/* server_socket.c: WebSockets. Whether the request is for one, whether there is a place for it, whether it can be, and
- * its begin: 101. */
-bool socket_is_asked_for(struct MHD_Connection *connection);
+/* server_socket.c: WebSockets. Whether there is a place for it, whether it can be, and its begin: 101. */
 bool socket_has_room(struct visit *v);
 bool socket_is_possible(const struct visit *v);
 enum MHD_Result socket_begin(struct visit *v);

@@ -279,14 +279,6 @@ static void go_on(struct sockets *all, struct socket *k, bool read)
 
 /* ---- its begin ---- */
 
-bool socket_is_asked_for(struct MHD_Connection *connection)
-{
-    const char *upgrade =
-        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_UPGRADE);
-
-    return upgrade && strcasecmp(upgrade, "websocket") == 0;
-}
-
 static const char *header(const struct visit *v, const char *name)
 {
     return MHD_lookup_connection_value(v->connection, MHD_HEADER_KIND, name);
