@@ -33,42 +33,53 @@ struct scaled { /* mean 0 and spread 1, and what comes after */
     double mean, spread, least, most;
 };
 
+typedef double two __attribute__((vector_size(16)));
+
+static two load(const double *at)
+{
+    two ret;
+
+    memcpy(&ret, at, sizeof(ret));
+    return ret;
+}
+
+/* In four sums side by side: a processor adds to them at once. */
+static double product(const double *a, const double *b, size_t n)
+{
+    two low = {0}, high = {0};
+    size_t i = 0;
+
+    for (; i + 4 <= n; i += 4) {
+        low += load(a + i) * load(b + i);
+        high += load(a + i + 2) * load(b + i + 2);
+    }
+    for (; i < n; i++)
+        low[0] += a[i] * b[i];
+    return low[0] + low[1] + high[0] + high[1];
+}
+
 static void scale(struct scaled *s, const double *means, size_t n)
 {
-    double squares = 0;
+    double sum = 0;
 
     *s = (struct scaled){.n = n, .logs = true, .least = HUGE_VAL, .most = -HUGE_VAL};
     for (size_t i = 0; i < n; i++)
         s->logs = s->logs && means[i] > 0;
     for (size_t i = 0; i < n; i++) {
         s->z[i] = s->logs ? log(means[i]) : means[i];
-        s->mean += s->z[i] / (double)n;
+        sum += s->z[i];
     }
+    s->mean = sum / (double)n;
     for (size_t i = 0; i < n; i++)
-        squares += (s->z[i] - s->mean) * (s->z[i] - s->mean);
-    s->spread = sqrt(squares / (double)n) + 1e-9;
+        s->z[i] -= s->mean;
+    s->spread = sqrt(product(s->z, s->z, n) / (double)n) + 1e-9;
+    double share = 1 / s->spread;
+
     for (size_t i = 0; i < n; i++) {
-        s->z[i] = (s->z[i] - s->mean) / s->spread;
-        s->least = fmin(s->least, s->z[i]);
-        s->most = fmax(s->most, s->z[i]);
+        s->z[i] *= share;
+        s->least = s->z[i] < s->least ? s->z[i] : s->least; /* fmin() is a call for each */
+        s->most = s->z[i] > s->most ? s->z[i] : s->most;
     }
-}
-
-/* In four sums side by side: a processor adds to them at once. */
-static double product(const double *a, const double *b, size_t n)
-{
-    double sums[4] = {0};
-    size_t i = 0;
-
-    for (; i + 4 <= n; i += 4) {
-        sums[0] += a[i] * b[i];
-        sums[1] += a[i + 1] * b[i + 1];
-        sums[2] += a[i + 2] * b[i + 2];
-        sums[3] += a[i + 3] * b[i + 3];
-    }
-    for (; i < n; i++)
-        sums[0] += a[i] * b[i];
-    return sums[0] + sums[1] + sums[2] + sums[3];
 }
 
 /* Of two columns that follow the two before by one hour: all but the ends is the same sum. */
@@ -94,16 +105,20 @@ static void fit(const struct model *m, const struct scaled *s, double *ret_b)
         ones[i] = 1;
         rest[i] = s->z[begin + i];
     }
+    ones[rows] = 1; /* as moved_on() looks at it */
     for (size_t k = 1; k < n; k++) {
         columns[k] = s->z + begin - m->lags[k - 1];
         for (size_t i = 0; i < rows && m->first[k - 1] != 0; i++)
             rest[i] -= m->first[k - 1] * columns[k][i];
     }
     for (size_t i = 0; i < n; i++) {
-        for (size_t k = 0; k <= i; k++, cell++)
-            *cell = follows(m, i) && follows(m, k)
-                        ? moved_on(a[RIDGE_CELLS(i - 1) + k - 1], columns[i], columns[k], rows)
+        for (size_t k = 0; k <= i; k++, cell++) {
+            size_t before = k ? k - 1 : 0; /* the first column moved on is itself */
+
+            *cell = follows(m, i) && (!k || follows(m, k))
+                        ? moved_on(a[RIDGE_CELLS(i - 1) + before], columns[i], columns[k], rows)
                         : product(columns[i], columns[k], rows);
+        }
         c[i] = product(columns[i], rest, rows);
     }
     ridge_solve(a, c, (unsigned)n, m->pull, ret_b);
