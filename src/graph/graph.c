@@ -54,12 +54,8 @@ struct node *graph_find(const struct graph *g, const struct ulid *id)
     return TREE_FIND(node_tree, &tree, &key);
 }
 
-int graph_add_node(struct graph *g, const struct ulid *id)
+static struct node *add_node(struct graph *g, const struct ulid *id)
 {
-    if (graph_find(g, id))
-        return 0;
-    if (g->node_count == GRAPH_MAX_NODES)
-        return GRAPH_FULL;
     struct node *node = mem_alloc(sizeof(*node));
 
     node->id = *id;
@@ -67,6 +63,16 @@ int graph_add_node(struct graph *g, const struct ulid *id)
     order_add(g, node);
     g->node_count++;
     g->changes++;
+    return node;
+}
+
+int graph_add_node(struct graph *g, const struct ulid *id)
+{
+    if (graph_find(g, id))
+        return 0;
+    if (g->node_count == GRAPH_MAX_NODES)
+        return GRAPH_FULL;
+    add_node(g, id);
     return 0;
 }
 
@@ -197,9 +203,10 @@ int graph_set_edge(struct graph *g, const struct ulid *from, const struct ulid *
         drop_edge(g, edge);
     else if (!has_room(g, a, b))
         return GRAPH_FULL;
-    graph_add_node(g, from);
-    graph_add_node(g, to);
-    edge = link_edge(g, graph_find(g, from), graph_find(g, to), rank);
+    a = a ? a : add_node(g, from);
+    if (!b) /* which may be `from` */
+        b = ulid_equal(from, to) ? a : add_node(g, to);
+    edge = link_edge(g, a, b, rank);
     enter(g, edge);
     if (edge->held)
         settle_from(g, edge);
