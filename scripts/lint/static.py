@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 """scripts/lint/static.py [--deep]: clang-tidy (.clang-tidy) and cppcheck find nothing in src/.
 
-By default clang-tidy looks only at sources that one of the last 50 commits changed, or that are not committed yet. With --deep it
-looks at all, and its analyzer follows six times as many paths through a function, which takes minutes.
+By default clang-tidy looks only at sources that one of the last 50 commits changed, or that are not committed yet, the latest first,
+and begins with none after a minute. With --deep it looks at all, and its analyzer follows six times as many paths through a function,
+which takes minutes.
 A file that was clean is looked at again only when it, a header that it includes, or the configuration changed;
 what is known is kept in build/.static/.
 """
@@ -13,12 +14,14 @@ import json
 import os
 import subprocess
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers
 
 PATHS, DEEP_PATHS = 5000, 30000  # how many steps of one function the analyzer looks at
 RECENT = 50  # commits: more than land at once
+BUDGET_S = 60  # of a test run, which has the processors for something else, too
 TIDY = ["clang-tidy-14", "--quiet", "--extra-arg=-Wno-unknown-warning-option"]
 CPPCHECK = ["cppcheck", "--quiet", "--enable=warning,performance,portability", "--inline-suppr", "--std=c17",
             "--error-exitcode=1", "--template={file}:{line}: {message} [{id}]", "-I", "src", "-I", "include",
@@ -75,16 +78,18 @@ def fingerprints(root, build, sources):
 
 
 def recent(root):
-    """What was changed lately. In a checkout that knows of one commit only: all."""
-    changed = run(["git", "log", f"-{RECENT}", "--name-only", "--format="], root)[1] + run(["git", "diff", "--name-only", "HEAD"], root)[1]
-    return set(changed.split("\n"))
+    """What was changed lately, the latest first. In a checkout that knows of one commit only: all."""
+    changed = run(["git", "diff", "--name-only", "HEAD"], root)[1] + run(["git", "log", f"-{RECENT}", "--name-only", "--format="], root)[1]
+    return list(dict.fromkeys(changed.split("\n")))
 
 
-def tidy(root, build, sources, paths=DEEP_PATHS):
-    """Yields each source with what clang-tidy says of it: nothing when it is clean. One a core at a time."""
+def tidy(root, build, sources, paths=DEEP_PATHS, until=float("inf")):
+    """Yields each source with what clang-tidy says of it: nothing when it is clean, None when the time was over. One a core at a time."""
     bound = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={paths}")]
 
     def one(source):
+        if time.monotonic() > until:
+            return source, None
         status, text = run([*TIDY, *bound, "-p", build, source], root)
         return source, "" if status == 0 else text
 
@@ -115,14 +120,21 @@ def check(root, build, deep):
     prints = fingerprints(root, build, compiled(root, build))
     clean = {s: p for s, p in known_clean(path).items() if prints.get(s) == p}
     problems = []
-    wanted = set(prints) if deep else recent(root) & set(prints)
-    for source, said in tidy(root, build, sorted(wanted - set(clean)), DEEP_PATHS if deep else PATHS):
+    wanted = [s for s in (sorted(prints) if deep else recent(root)) if s in prints and s not in clean]
+    until = float("inf") if deep else time.monotonic() + BUDGET_S
+    left = 0
+    for source, said in tidy(root, build, wanted, DEEP_PATHS if deep else PATHS, until):
+        if said is None:
+            left += 1
+            continue
         if said:
             problems.append(said.strip())
             continue
         clean[source] = prints[source]
         with open(path, "w", encoding="utf-8") as file:  # at once: a run that is cut off is not lost
             json.dump(clean, file, indent=1, sort_keys=True)
+    if left:
+        print(f"clang-tidy did not look at {left} of {len(wanted)} sources in {BUDGET_S} s: scripts/soak static looks at all")
     words = cppcheck(root, build, sorted(prints))
     return problems + ([words.strip()] if words else [])
 
