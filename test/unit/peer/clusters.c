@@ -225,6 +225,12 @@ static void execute_host(struct clusters *w, unsigned i, const struct effect *e)
         run_program(w, i, &e->start);
     else if (e->kind == EFFECT_SIGNAL)
         end_program(w, i, &e->signal);
+    else if (e->kind == EFFECT_READ_LOG)
+        soon(w, i, KITH_MS,
+             (struct event){.kind = EVENT_LOG_READ,
+                            .log_read = {.request = e->read_log.request,
+                                         .next = strlen(w->printed),
+                                         .data = bytes_str(w->printed)}});
 }
 
 static void execute(struct clusters *w, unsigned i, const struct effect *e, uint64_t *stored)

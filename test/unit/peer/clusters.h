@@ -53,6 +53,7 @@ struct clusters {
     bool dark[CLUSTERS_MAX]; /* nobody accepts connections to its services */
     struct flight *flights;  /* in order of arrival */
     bool runs;               /* services are started; else they never get well */
+    const char *printed;     /* by each of them */
     struct program programs[PROGRAMS_MAX];
     unsigned programs_n;
     uint16_t

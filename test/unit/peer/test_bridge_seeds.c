@@ -22,6 +22,7 @@ struct story {
     uint64_t seed;
     uint16_t ports[CLUSTERS_MAX]; /* of `api` in each; 0: it has none */
     unsigned leaks;
+    unsigned read; /* logs */
 };
 
 static uint64_t number_of(const char *name, uint64_t otherwise)
@@ -31,13 +32,17 @@ static uint64_t number_of(const char *name, uint64_t otherwise)
     return text ? strtoull(text, NULL, 10) : otherwise;
 }
 
+static bool has_marker(struct bytes in)
+{
+    return memmem(in.data, in.len, MARKER, sizeof(MARKER) - 1) != NULL;
+}
+
 static void look(void *arg, unsigned from, unsigned to, struct bytes frame)
 {
     struct story *s = arg;
 
     (void)to;
-    for (size_t i = 0; from == HOME && i + sizeof(MARKER) - 1 <= frame.len; i++)
-        s->leaks += memcmp(frame.data + i, MARKER, sizeof(MARKER) - 1) == 0;
+    s->leaks += from == HOME && has_marker(frame);
 }
 
 /* A key, its value, and the environment of a service that others find. */
@@ -62,6 +67,25 @@ static void hide_markers(struct story *s)
     apply_encode(&out, &(struct apply){.specs = &spec, .specs_n = 1});
     clusters_ask(s->w, HOME, WIRE_APPLY, &out);
     assert_int_equal(s->w->all[HOME].reply_kind, WIRE_CHANGED);
+    buf_deinit(&out);
+}
+
+/* Somebody reads what a program printed, and what a check of a service that others find has said. */
+static void print_markers(struct story *s)
+{
+    struct buf out = {0};
+
+    get_logs_encode(&out, &(struct get_logs){.instance = bytes_str("plain")});
+    clusters_ask(s->w, HOME, WIRE_GET_LOGS, &out);
+    s->read +=
+        s->w->all[HOME].reply_kind == WIRE_LOGS && has_marker(buf_bytes(&s->w->all[HOME].reply));
+    buf_reset(&out);
+    if (s->ports[HOME]) {
+        report_endpoint_encode(&out, &(struct report_endpoint){.name = bytes_str("api"),
+                                                               .health = ENDPOINT_HEALTH_PASSING,
+                                                               .output = bytes_str(MARKER)});
+        clusters_ask(s->w, HOME, WIRE_REPORT_ENDPOINT, &out);
+    }
     buf_deinit(&out);
 }
 
@@ -99,6 +123,8 @@ static void ask_for_all(struct story *s, unsigned at)
         buf_deinit(&out);
         clusters_subscribe(s->w, at, 1, "#@*");
         clusters_run(s->w, (kith_time)rng_below(&s->w->rng, KITH_SEC));
+    } else {
+        print_markers(s);
     }
     clusters_publish(s->w, HOME, MARKER ".x", MARKER, 1);
     clusters_publish(s->w, HOME, "other", "x", 1);
@@ -163,6 +189,8 @@ static void play(uint64_t seed)
 
     s.w->seen = look;
     s.w->arg = &s;
+    s.w->runs = true;
+    s.w->printed = MARKER;
     keep_markers(&s);
     hide_markers(&s);
     for (unsigned a = 0; a < s.w->n; a++) {
@@ -179,6 +207,8 @@ static void play(uint64_t seed)
         step(&s);
     memset(s.w->cut, 0, sizeof(s.w->cut));
     clusters_run(s.w, 12 * KITH_SEC);
+    print_markers(&s);
+    assert_true(s.read > 0);
     for (unsigned a = 0; a < s.w->n; a++) {
         for (unsigned b = 0; b < s.w->n; b++) {
             if (a != b)
