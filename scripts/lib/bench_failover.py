@@ -3,16 +3,23 @@
 The shop of scripts/up on three peers, whose hosts know each other's addresses; and a service with one instance on each of three,
 five and ten peers: a host is killed, then the host of its coordinator, then both at once (from five peers on). Counted is until
 a healthy endpoint is there that was not before.
+
+Beside five of them HashiCorp's Nomad, where micromamba can bring it: once each, since it takes up to six minutes.
 """
 import os
+import subprocess
+import sys
+import tempfile
 import time
 from typing import Any
 
 import up
 from bench_rows import Rows
-from cluster import Cluster, Peer, wait
+from cluster import ROOT, Cluster, Failed, Peer, Skipped, wait
+from fetch import from_conda
 
 SIZES = (3, 5, 10)
+NOMAD, NOMAD_PEERS = "1.11.3", 5
 BOTH_FROM = 4
 MUST_S = 3.0  # the median; 5 for 99 of 100
 WAIT_S = 60
@@ -95,12 +102,34 @@ def sizes(rows: Rows, rounds: int) -> None:
                 first = coordinator_of(cluster)
                 other = next(p for p in reversed(cluster.peers) if p is not first)
                 victims = {"a host": [other], "its coordinator": [first], "both": [first, other]}[what]
-                rows.add("%d peers, kill %s" % (peers, what), "first one replaced", "s", replaced(cluster, victims), MUST_S)
+                rival = "nomad " + NOMAD if peers == NOMAD_PEERS and what != "both" else None
+                row = rows.row("%d peers, kill %s" % (peers, what), "first one replaced", "s", MUST_S, versus=rival, own=True)
+                row.kith_values.append(replaced(cluster, victims))
                 for victim in victims:
                     victim.start()
+
+
+def nomad(rows: Rows) -> None:
+    """In a network namespace: its agents look for clouds' addresses."""
+    try:
+        if os.getuid():
+            raise Skipped("that needs root")
+        program = from_conda("nomad", NOMAD)
+    except Skipped as why:
+        print("without nomad: %s" % why, file=sys.stderr)
+        return
+    for what, case in (("host", "a host"), ("leader", "its coordinator")):
+        with tempfile.TemporaryDirectory() as folder:
+            done = subprocess.run(["unshare", "--net", "sh", "-c", 'ip link set lo up; exec "$@"', "sh", sys.executable,
+                                   os.path.join(ROOT, "scripts/lib/nomad.py"), program, folder, what],
+                                  capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise Failed(done.stderr.strip())
+        rows.row("%d peers, kill %s" % (NOMAD_PEERS, case), "first one replaced", "s").peer_values.append(float(done.stdout))
 
 
 def failover(rows: Rows, rounds: int) -> None:
     """All of it."""
     shop(rows, rounds)
     sizes(rows, rounds)
+    nomad(rows)
