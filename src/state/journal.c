@@ -6,6 +6,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#define JOURNAL_LOOK_BACK 64u
+
 /* One allocation: the three texts stand in bytes, one after the other. */
 struct journal_entry {
     int64_t at_ms;
@@ -53,24 +55,67 @@ static struct journal_entry *entry_new(struct bytes what, struct bytes subject, 
     return e;
 }
 
-void journal_add(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
-                 const char *format, ...)
+static bool is_same(const struct journal_entry *a, const struct journal_entry *b)
+{
+    return bytes_equal(a->what, b->what) && bytes_equal(a->subject, b->subject) &&
+           bytes_equal(a->text, b->text);
+}
+
+static bool was_said(const struct journal *j, const struct journal_entry *e)
+{
+    for (uint64_t i = 0; i < JOURNAL_LOOK_BACK && i < j->last; i++) {
+        const struct journal_entry *other = j->entries[(j->last - i) % JOURNAL_MAX];
+
+        if (other->at_ms + JOURNAL_SAME_MS >= e->at_ms && is_same(other, e))
+            return true;
+    }
+    return false;
+}
+
+static void add(struct journal *j, struct journal_entry *e)
+{
+    struct journal_entry **place = &j->entries[++j->last % JOURNAL_MAX];
+
+    mem_free(*place);
+    *place = e;
+}
+
+__attribute__((format(printf, 4, 0))) static struct journal_entry *
+make(int64_t at_ms, const char *what, struct bytes subject, const char *format, va_list args)
 {
     struct arena mem = {0};
-    va_list args;
-
-    va_start(args, format);
     struct bytes text = wire_text_format(&mem, EVENT_INFO_TEXT_MAX, format, args);
-    va_end(args);
     struct journal_entry *e =
         entry_new(wire_text_make(&mem, bytes_str(what), EVENT_INFO_WHAT_MAX),
                   wire_text_make(&mem, subject, EVENT_INFO_SUBJECT_MAX), text);
-    struct journal_entry **place = &j->entries[++j->last % JOURNAL_MAX];
 
     e->at_ms = at_ms;
-    mem_free(*place);
-    *place = e;
     arena_deinit(&mem);
+    return e;
+}
+
+void journal_add(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
+                 const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    add(j, make(at_ms, what, subject, format, args));
+    va_end(args);
+}
+
+void journal_add_once(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
+                      const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    struct journal_entry *e = make(at_ms, what, subject, format, args);
+    va_end(args);
+    if (was_said(j, e))
+        mem_free(e);
+    else
+        add(j, e);
 }
 
 void journal_read(const struct journal *j, uint64_t after, uint32_t limit, struct events *ret,

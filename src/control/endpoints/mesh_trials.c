@@ -123,12 +123,13 @@ void mesh_trials_row(struct lookup_changes *l, const struct context *c, struct t
         struct bytes node = node_name(&c->catalog, &says.node);
 
         if (says.withdrawn)
-            journal_add(t->journal, t->wall_us / KITH_MS, "trial-withdrawn", s->row.name,
-                        BYTES_FMT " (seen by " BYTES_FMT ")", BYTES_ARG(says.why), BYTES_ARG(node));
+            journal_add_once(t->journal, t->wall_us / KITH_MS, "trial-withdrawn", s->row.name,
+                             BYTES_FMT " (seen by " BYTES_FMT ")", BYTES_ARG(says.why),
+                             BYTES_ARG(node));
         else if (says.ppm > spec->mesh.traffic[0].ppm)
-            journal_add(t->journal, t->wall_us / KITH_MS, "trial-promoted", s->row.name,
-                        BYTES_FMT " gets %u %% of the requests by now",
-                        BYTES_ARG(spec->mesh.traffic[0].tag), (unsigned)(says.ppm / 10000));
+            journal_add_once(t->journal, t->wall_us / KITH_MS, "trial-promoted", s->row.name,
+                             BYTES_FMT " gets %u %% of the requests by now",
+                             BYTES_ARG(spec->mesh.traffic[0].tag), (unsigned)(says.ppm / 10000));
     }
     arena_deinit(&mem);
 }

@@ -41,6 +41,25 @@ static void entries_are_read_in_order_from_any_position(void **unused)
     journal_free(NULL);
 }
 
+static void what_several_find_out_is_said_once(void **unused)
+{
+    (void)unused;
+    struct journal *j = journal_new();
+    struct events events;
+    struct arena mem = {0};
+
+    for (int i = 0; i < 3; i++)
+        journal_add_once(j, 1000 * i, "trial-promoted", bytes_str("web"), "%d %%", 20);
+    journal_add_once(j, 4000, "trial-promoted", bytes_str("web"), "%d %%", 40);
+    journal_add_once(j, 4000, "trial-promoted", bytes_str("api"), "%d %%", 20);
+    journal_add_once(j, 1 + JOURNAL_SAME_MS, "trial-promoted", bytes_str("web"), "%d %%", 20);
+    journal_read(j, 0, 10, &events, &mem);
+    assert_int_equal(events.events_n, 4);
+    assert_int_equal(events.events[3].at_ms, 1 + JOURNAL_SAME_MS);
+    arena_deinit(&mem);
+    journal_free(j);
+}
+
 static void the_oldest_give_way_and_are_counted(void **unused)
 {
     (void)unused;
@@ -63,6 +82,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_are_read_in_order_from_any_position),
+        cmocka_unit_test(what_several_find_out_is_said_once),
         cmocka_unit_test(the_oldest_give_way_and_are_counted),
     };
 
