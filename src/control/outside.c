@@ -50,7 +50,7 @@ void control_hurry(struct control *c, struct turn *t)
 
 void control_mesh(struct control *c, struct turn *t, struct bytes status)
 {
-    mesh_told_take(&c->mesh, status, t->now_us);
+    mesh_told_take(&c->mesh, status, t);
     c->alerts.facts.mesh_out = mesh_told_works(&c->mesh) == MESH_TRUST_FAILS;
     c->alerts.facts.ingress_bad = c->mesh.status.certificates.len > 0;
     control_hurry(c, t);

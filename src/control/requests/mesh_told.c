@@ -4,6 +4,7 @@
 #include "control/catalog/service_status.h"
 #include "control/endpoints/mesh_trials.h"
 #include "control/requests/lines.h"
+#include "state/journal.h"
 
 static void forget(struct mesh_counts *c)
 {
@@ -18,18 +19,53 @@ void mesh_told_deinit(struct mesh_told *m)
     arena_deinit(&m->mem);
 }
 
-void mesh_told_take(struct mesh_told *m, struct bytes status, kith_time now_us)
+static const struct mesh_info *find(const struct mesh_status *in, struct bytes service)
 {
+    for (uint32_t i = 0; i < in->services_n; i++) {
+        if (bytes_equal(in->services[i].service, service))
+            return &in->services[i];
+    }
+    return NULL;
+}
+
+/* Where it begins to fall back, or no longer does. */
+static void note_fallbacks(const struct mesh_status *old, const struct mesh_status *now,
+                           const struct turn *t)
+{
+    for (uint32_t i = 0; i < now->services_n; i++) {
+        const struct mesh_info *m = &now->services[i];
+        const struct mesh_info *was = m->falls_back ? find(old, m->service) : m;
+
+        if (m->falls_back && (!was || !was->falls_back))
+            journal_add(t->journal, t->wall_us / KITH_MS, "falls-back", m->service,
+                        "no endpoint is healthy: its fallback answers on this host");
+    }
+    for (uint32_t i = 0; i < old->services_n; i++) {
+        const struct mesh_info *m = &old->services[i];
+        const struct mesh_info *is = m->falls_back ? find(now, m->service) : m;
+
+        if (m->falls_back && (!is || !is->falls_back))
+            journal_add(t->journal, t->wall_us / KITH_MS, "answers-again", m->service,
+                        "its fallback no longer answers on this host");
+    }
+}
+
+void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn *t)
+{
+    struct mesh_status old = m->status;
+    struct arena of_old = m->mem;
     struct wire_error err;
 
-    if (now_us - m->said_us > MESH_TOLD_LATELY)
+    if (t->now_us - m->said_us > MESH_TOLD_LATELY)
         m->lately.at_us =
-            now_us - MESH_TOLD_LATELY; /* the first call after it is told of at once */
-    m->said_us = now_us;
-    arena_reset(&m->mem);
+            t->now_us - MESH_TOLD_LATELY; /* the first call after it is told of at once */
+    m->said_us = t->now_us;
+    m->mem = (struct arena){0};
     if (mesh_status_decode(&m->status, arena_bytes(&m->mem, status), &m->mem, &err))
         m->status = (struct mesh_status){0};
     m->heard = true;
+    note_fallbacks(&old, &m->status, t);
+    arena_deinit(&of_old);
 }
 
 enum mesh_trust_works mesh_told_works(const struct mesh_told *m)
@@ -41,19 +77,10 @@ enum mesh_trust_works mesh_told_works(const struct mesh_told *m)
     return m->status.entry.len ? MESH_TRUST_SHUT : MESH_TRUST_WORKS;
 }
 
-static const struct mesh_info *find(const struct mesh_told *m, struct bytes service)
-{
-    for (uint32_t i = 0; i < m->status.services_n; i++) {
-        if (bytes_equal(m->status.services[i].service, service))
-            return &m->status.services[i];
-    }
-    return NULL;
-}
-
 const struct mesh_info *mesh_told_of(const struct mesh_told *m, const struct context *c,
                                      const struct service_spec *spec, struct arena *mem)
 {
-    const struct mesh_info *said = spec ? find(m, spec->name) : NULL;
+    const struct mesh_info *said = spec ? find(&m->status, spec->name) : NULL;
     struct mesh_info *info;
     struct buf address = {0};
 

@@ -36,8 +36,9 @@ struct mesh_told { /* a zeroed one is valid: nothing was said */
 struct lines;
 
 void mesh_told_deinit(struct mesh_told *m);
-/* struct mesh_status, encoded. It comes once a second while something changes: after a pause all of it is new. */
-void mesh_told_take(struct mesh_told *m, struct bytes status, kith_time now_us);
+/* struct mesh_status, encoded. It comes once a second while something changes: after a pause all of it is new. Where a
+ * fallback begins or ends to answer is an event. */
+void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn *t);
 
 /* Whether services are reached through it. */
 enum mesh_trust_works mesh_told_works(const struct mesh_told *m);

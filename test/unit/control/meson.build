@@ -12,7 +12,7 @@ unit_modules = [
     'commands/command', 'commands/moving', 'commands/undo', 'commands/vet',
     'healing/heal_plan', 'healing/heal_seeds', 'healing/healing', 'healing/slot_watch',
     'scaling/resizing', 'scaling/scale_policy', 'scaling/scaling',
-    'requests/check_now', 'requests/figures', 'requests/logs', 'requests/request',
+    'requests/check_now', 'requests/figures', 'requests/logs', 'requests/mesh_told', 'requests/request',
     'failover',
 ]
 unit_wraps = {'removal': ['table_next']}
