@@ -4,10 +4,14 @@ libkith_map = meson.current_source_dir() / 'libkith.map'
 libkith = both_libraries(
     'kith',
     files(
+        'cache.c',
+        'cache_tier.c',
         'held.c',
         'lookup.c',
         'pick.c',
         'reader.c',
+        'resp.c',
+        'socket.c',
         '../balance/budget.c',
         '../balance/draw.c',
         '../balance/ledger.c',
@@ -27,7 +31,7 @@ libkith = both_libraries(
     install: true,
 )
 libkith_dep = declare_dependency(link_with: libkith.get_shared_lib(), include_directories: include_directories('../../include'))
-install_headers('../../include/kith/kith.h', subdir: 'kith')
+install_headers('../../include/kith/cache.h', '../../include/kith/kith.h', '../../include/kith/socket.h', subdir: 'kith')
 meson.override_dependency('kith', libkith_dep)
 import('pkgconfig').generate(
     name: 'kith',
@@ -39,7 +43,7 @@ import('pkgconfig').generate(
 if get_option('programs')
     kith_client = static_library(
         'kith_client',
-        files('address.c', 'client.c', 'held.c', 'link.c', 'lookup.c', 'pick.c', 'reader.c'),
+        files('address.c', 'cache.c', 'cache_tier.c', 'client.c', 'held.c', 'link.c', 'lookup.c', 'pick.c', 'reader.c', 'resp.c', 'socket.c'),
         include_directories: kith_inc,
         implicit_include_directories: false,
         c_args: system_args,

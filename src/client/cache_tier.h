@@ -1,0 +1,39 @@
+#ifndef KITH_CLIENT_CACHE_TIER_H
+#define KITH_CLIENT_CACHE_TIER_H
+/*
+ * Values in this process's memory: the first tier of include/kith/cache.h. Needs only libc.
+ *
+ * Entries lie in sets of TIER_WAYS, by their key's hash. How often keys were asked for lately is estimated in small
+ * counters, also for keys that are not here (TinyLFU: Einziger, Friedman and Manes, 2017; counters of one key share a
+ * cache line). A new value takes the place of the one in its set that is asked for least, if that is asked for less
+ * than itself: so a scan over many keys costs none of the hot ones. Counters are halved one by one as others count.
+ *
+ * Any number of threads; each set has one of a few locks.
+ */
+#include <stddef.h>
+#include <stdint.h>
+
+#define TIER_WAYS 16
+
+struct tier;
+
+struct tier *tier_new(uint32_t entries, size_t bytes); /* at most so many; NULL: no memory */
+void tier_free(struct tier *t);
+
+uint64_t tier_hash(const struct tier *t, const void *key, size_t len);
+
+/* Copies up to `size` bytes of the value and returns its length; -1: it is not here. `until_us`: as in tier_put(). */
+long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *out, size_t size,
+              int64_t now_us);
+/* From until_us on it is not here; INT64_MAX: no such time. */
+void tier_put(struct tier *t, uint64_t hash, const void *key, size_t len, const void *value,
+              size_t value_len, int64_t until_us);
+void tier_drop(struct tier *t, uint64_t hash, const void *key, size_t len);
+void tier_clear(struct tier *t);
+uint32_t tier_count(const struct tier *t);
+
+/* Calls `take` for up to `max` keys, about those that are asked for most. */
+void tier_hottest(struct tier *t, uint32_t max,
+                  void (*take)(void *arg, const void *key, size_t len), void *arg);
+
+#endif
