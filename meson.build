@@ -98,8 +98,8 @@ endif
 folders = [
     'base',                                # layer 1
     'wire', 'graph', 'balance', 'history', 'calendar', # layer 2
-    'trust', 'state', 'foresight',         # layer 3
-    'gossip', 'control', 'mesh',           # layer 4
+    'trust', 'state', 'foresight', 'rules', # layer 3
+    'gossip', 'control', 'mesh', 'calls',  # layer 4
     'store', 'spec', 'view', 'query',      # layer 5
     'peer',                                # layer 6
     'shell', 'sim', 'client',              # layer 7

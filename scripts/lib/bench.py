@@ -14,6 +14,7 @@ from bench_containers import containers  # noqa: E402
 from bench_dns import dns  # noqa: E402
 from bench_failover import failover  # noqa: E402
 from bench_foresight import foresight  # noqa: E402
+from bench_graph import graph  # noqa: E402
 from bench_http import http  # noqa: E402
 from bench_keys import keys  # noqa: E402
 from bench_lookup import INSTANCES, lookup  # noqa: E402
@@ -22,6 +23,7 @@ from bench_mesh import mesh  # noqa: E402
 from bench_messages import messages  # noqa: E402
 from bench_place import place  # noqa: E402
 from bench_rows import Rows  # noqa: E402
+from bench_rules import rules  # noqa: E402
 from bench_register import register  # noqa: E402
 from bench_sync import sync  # noqa: E402
 from bench_transport import transport  # noqa: E402
@@ -61,7 +63,8 @@ def compare_membership(options):
 BENCHES = {"failover": of_kith(failover, 5), "membership": compare_membership, "idle": of_kith(idle, 3),
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
            "http": http, "keys": keys, "checks": checks, "containers": containers,
-           "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": of_kith(messages, 5)}
+           "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": of_kith(messages, 5),
+           "rules": rules, "graph": graph}
 
 
 def words(known):

@@ -1,4 +1,4 @@
-"""The message bus that Kith runs beside a nats-server started by hand: acknowledged messages a second, on the same disk."""
+"""The message bus that Kith runs beside a nats-server started by hand: acknowledged messages a second, on the same disk. And the cache."""
 from __future__ import annotations
 
 import os
@@ -6,7 +6,8 @@ import subprocess
 import time
 
 from bench_rows import Rows
-from cluster import Cluster, Failed, Peer, wait
+from bench_calls import calls
+from cluster import ROOT, Cluster, Failed, Peer, wait
 from fetch import fetched
 from foreign import Foreign
 from nats import Nats, Refused
@@ -89,12 +90,43 @@ def connected(server: str) -> Nats | None:
         return None
 
 
+def start_redis(cluster: Cluster) -> None:
+    """By the ready file, with Debian's program, which is unpacked here."""
+    program = fetched(["redis-server", "redis-tools"], "usr/bin/redis-server")
+    with open(os.path.join(ROOT, "deploy/examples/cache.yaml"), encoding="utf-8") as f:
+        text = f.read().replace("[redis-server,", "[%s," % program)
+    path = os.path.join(cluster.folder, "cache.yaml")
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(text)
+    cluster.peers[0].kith("apply", path, "--wait", "--timeout", "60s", timeout=90)
+
+
+def cached(*words: str) -> list[float]:
+    """What test/bench/bench_cache.c measures."""
+    program = os.path.join(os.environ.get("KITH_BUILD") or os.path.join(ROOT, "build"), "test/bench/bench-cache")
+    done = subprocess.run([program, *words], capture_output=True, text=True, check=False, timeout=300)
+    if done.returncode:
+        raise Failed("bench-cache: " + done.stderr.strip())
+    return [float(line) for line in done.stdout.split()]
+
+
+def cache(rows: Rows, rounds: int, cluster: Cluster) -> None:
+    start_redis(cluster)
+    for _ in range(rounds):
+        here, there, seen = cached("get", os.path.join(cluster.peers[0].data, "lookup"), "cache")
+        rows.add("cache, 200 B", "an answer from the first tier", "us", here, must=1)
+        rows.add("cache, 200 B", "an answer from redis", "us", there)
+        rows.add("cache, 200 B", "until another's change is seen", "us", seen)
+    rows.add("cache, Zipf (1.0), 1,000,000 keys", "misses with room for a tenth", "%", cached("zipf", "1000000", "10000000")[0], must=20)
+
+
 def messages(rows: Rows, rounds: int) -> None:
     """By turns, so that both meet the same neighbours."""
     program = fetched(["nats-server"], "usr/sbin/nats-server")
     with Cluster(1) as cluster:
         cluster.start("--messages")
         cluster.wait_alive(60)
+        cache(rows, rounds, cluster)
         with by_kith(cluster, program) as ours:
             store = os.path.join(cluster.folder, "bare")
             os.makedirs(store)
@@ -111,3 +143,4 @@ def messages(rows: Rows, rounds: int) -> None:
                         row.kith_values.append(each_us(ours))
             for _ in range(rounds):
                 rows.add("200 B, synced", "a dead letter moved", "us", dead_us(cluster.peers[0], ours), must=DEAD_US)
+    calls(rows, rounds, program)

@@ -13,9 +13,9 @@ EVERYWHERE = {"uthash", "bsd"}
 LIBRARIES = {
     "base": set(),
     "wire": {"msgpack"}, "trust": {"sodium", "arpa"}, "graph": set(), "balance": {"stdatomic"}, "history": set(), "calendar": set(),
-    "state": {"sodium"}, "foresight": {"math"}, "mesh": set(),
+    "state": {"sodium"}, "foresight": {"math"}, "rules": set(), "mesh": set(),
     "gossip": {"zstd"}, "control": set(),
-    "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"},
+    "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"}, "calls": {"jansson", "pcre2"},
     "peer": set(),
     "shell": {"czmq", "zmq", "curl", "hwloc"}, "sim": set(), "client": {"zmq"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},

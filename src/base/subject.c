@@ -29,6 +29,21 @@ bool subject_ok(struct bytes subject)
     return true;
 }
 
+bool subject_of_pattern(struct buf *out, struct bytes pattern)
+{
+    bool ok = pattern.len && pattern.data[0] != '*' && pattern.data[0] != '#';
+
+    buf_reset(out);
+    for (size_t k = 0; k < pattern.len; k++) {
+        uint8_t c = pattern.data[k];
+        bool last = k + 1 == pattern.len;
+
+        ok = ok && c != '@' && c != '>' && (c != '#' || last);
+        buf_byte(out, c == '/' ? '.' : c == '#' ? '>' : c);
+    }
+    return ok && subject_ok(buf_bytes(out));
+}
+
 bool subject_is_stream(struct bytes name)
 {
     for (size_t k = 0; k < name.len; k++) {

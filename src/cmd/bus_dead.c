@@ -42,9 +42,14 @@ static int add_workers(struct bus_link *b, const char *stream)
                             (json_int_t)DEADLINE_NS, "max_ack_pending", -1));
 }
 
+int bus_dead_stream(struct bus_link *b)
+{
+    return create(b, BUS_DEAD, "dead.>", "limits");
+}
+
 static int create_all(struct bus_link *b)
 {
-    int status = create(b, BUS_DEAD, "dead.>", "limits");
+    int status = bus_dead_stream(b);
 
     if (status == KITH_DONE)
         status =
@@ -61,11 +66,9 @@ static int create_all(struct bus_link *b)
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
     }
 
-/* The service that moves them: this program, with a key that may do what it needs (src/control/catalog/bus.c). */
-static int apply_service(struct kith *k)
+int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, uint32_t argv_n)
 {
     static const struct bytes wants[] = {TEXT("kith-nats")};
-    static const struct pair env[] = {{.key = TEXT("KITH_MESSAGES"), .value = TEXT(".")}};
     static const struct pair require[] = {{.key = TEXT("messages"), .value = TEXT("on")}};
     static const struct file_spec files[] = {
         {.path = TEXT("messages.nk"), .text = TEXT("${messages.key}"), .mode = 0600},
@@ -74,43 +77,55 @@ static int apply_service(struct kith *k)
     static const uint32_t backoff_ms[] = {1000, 2000, 5000};
     char self[PATH_MAX];
     ssize_t len = readlink("/proc/self/exe", self, sizeof(self));
-    struct bytes argv[] = {bytes_of(self, len > 0 ? (size_t)len : 0), TEXT("queue"), TEXT("serve")};
-    struct service_spec spec = {
-        .name = bytes_str(BUS_HELPER),
-        .count = 1,
-        .argv = argv,
-        .argv_n = 3,
-        .wants = wants,
-        .wants_n = 1,
-        .env = env,
-        .env_n = 1,
-        .require = require,
-        .require_n = 1,
-        .files = files,
-        .files_n = 3,
-        .bus = {.uses = true},
-        .restart = {.backoff_ms = backoff_ms, .backoff_ms_n = 3, .per_ms = 600000},
-        .stop = {.grace_ms = 10000}};
-    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
     int status;
+
+    argv[0] = bytes_of(self, len > 0 ? (size_t)len : 0);
+    spec->count = 1;
+    spec->argv = argv;
+    spec->argv_n = argv_n;
+    spec->wants = wants;
+    spec->wants_n = 1;
+    spec->require = require;
+    spec->require_n = 1;
+    spec->files = files;
+    spec->files_n = 3;
+    spec->bus.uses = true;
+    spec->restart =
+        (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3, .per_ms = 600000};
+    if (!spec->stop.grace_ms)
+        spec->stop.grace_ms = 10000;
+    struct apply request = {.id = ask_fresh_id(), .specs = spec, .specs_n = 1};
 
     return ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status) ? KITH_DONE : status;
 }
 
-static bool is_there(struct kith *k)
+static int apply_service(struct kith *k, const char *name, const char *group)
 {
-    struct ask a =
-        ask_once(k, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(BUS_HELPER)},
-                 ASK_TIMEOUT_MS);
+    static const struct pair env[] = {{.key = TEXT("KITH_MESSAGES"), .value = TEXT(".")}};
+    struct bytes argv[] = {{0}, bytes_str(group), TEXT("serve")};
+
+    return bus_run_own(k, &(struct service_spec){.name = bytes_str(name), .env = env, .env_n = 1},
+                       argv, 3);
+}
+
+bool bus_has_service(struct kith *k, const char *name)
+{
+    struct ask a = ask_once(k, WIRE_GET_SERVICES,
+                            &(struct get_services){.service = bytes_str(name)}, ASK_TIMEOUT_MS);
 
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
+}
+
+int bus_helper_apply(struct kith *k, const char *name, const char *group)
+{
+    return bus_has_service(k, name) ? KITH_DONE : apply_service(k, name, group);
 }
 
 int bus_dead_prepare(struct bus_link *b)
 {
     int status = create_all(b);
 
-    return status || is_there(b->k) ? status : apply_service(b->k);
+    return status ? status : bus_helper_apply(b->k, BUS_HELPER, "queue");
 }
 
 int bus_serve(struct kith *k)

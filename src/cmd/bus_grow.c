@@ -120,6 +120,14 @@ static int save(struct bus_link *b, const char *name)
     return status;
 }
 
+/* Those that servers make for MQTT begin with a dollar. */
+static bool names_a_file(struct bytes name)
+{
+    bool own = name.len > 1 && name.data[0] == '$';
+
+    return subject_is_stream(own ? bytes_of(name.data + 1, name.len - 1) : name);
+}
+
 /* Calls `act` for each stream there is. */
 static int for_all(struct bus_link *b,
                    int (*act)(struct bus_link *b, const char *name, const json_t *config))
@@ -146,7 +154,7 @@ static int for_all(struct bus_link *b,
 
         bus_renew(b);
         if (status == KITH_DONE)
-            status = name && subject_is_stream(bytes_str(name))
+            status = name && names_a_file(bytes_str(name))
                          ? act(b, name, config)
                          : kith_failed("a stream has no name for a file");
     }
@@ -229,7 +237,7 @@ static struct bytes joined(struct bytes conf, struct arena *mem)
     struct service_spec fresh;
     struct bytes together;
 
-    bus_service_fill(&fresh, BUS_SERVERS);
+    bus_service_fill(&fresh, BUS_SERVERS, /* doors= */ 0);
     together = fresh.files[0].text;
     const uint8_t *at = memmem(together.data, together.len, "cluster {", 9);
 
@@ -412,6 +420,18 @@ static int restore_all(struct bus_link *b)
     return status;
 }
 
+/* Devices come back by themselves, and would find none of what they had subscribed. */
+static int check_devices(struct kith *k)
+{
+    int status = KITH_DONE;
+    const struct bus *says = ask_bus(k, /* service= */ NULL, &status);
+
+    return says && says->mqtt_n
+               ? kith_failed("MQTT is open: take mqtt out of `messages:` in kithd.yaml until the "
+                             "message bus has grown")
+               : status;
+}
+
 int bus_grow(struct kith *k)
 {
     struct bus_link b = {0};
@@ -421,7 +441,9 @@ int bus_grow(struct kith *k)
     if (status == KITH_DONE)
         status = bus_open(&b, k);
     if (status == KITH_DONE && !nats_server(b.nats)->clustered) {
-        status = save_all(&b);
+        status = check_devices(k);
+        if (status == KITH_DONE)
+            status = save_all(&b);
         if (status == KITH_DONE)
             status = for_all(&b, remove_one);
         bus_close(&b);

@@ -13,6 +13,8 @@
 #define LONG_US    (10 * KITH_SEC) /* after which who waits for ever looks for another server */
 #define FILE_MAX   65536u
 #define REFUSED    400
+#define NO_PEERS                                                                                   \
+    10005 /* of JetStream's errors: servers that have just started do not know each other yet */
 #define STORE_FULL 10077 /* of JetStream's errors: "maximum messages exceeded" and the like */
 
 /* ---- who ---- */
@@ -73,7 +75,7 @@ static int by_peer(struct bus *ret, struct kith *k, bool quiet)
         if (!says || !says->servers_n || !says->key.len)
             return KITH_FAILED;
     } else {
-        says = ask_bus(k, &status);
+        says = ask_bus(k, /* service= */ NULL, &status);
     }
     if (!says)
         return status;
@@ -84,11 +86,13 @@ static int by_peer(struct bus *ret, struct kith *k, bool quiet)
 
 static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why)
 {
+    const char *name = getenv("KITH_MESSAGES_NAME"); /* of the service whose key it is */
+
     b->nats = nats_open(&(struct nats_config){.servers = who->servers,
                                               .servers_n = who->servers_n,
                                               .key = who->key,
                                               .authority = who->authority,
-                                              .name = bytes_str("$operator")},
+                                              .name = bytes_str(name ? name : "$operator")},
                         b->until_us, why);
     arena_reset(&b->k->mem);
     return b->nats ? KITH_DONE : KITH_FAILED;
@@ -179,10 +183,13 @@ json_t *bus_accept(struct bytes text, struct bus_refusal *ret)
         return answer;
     if (error) {
         int code = (int)json_integer_value(json_object_get(error, "code"));
-        bool full = json_integer_value(json_object_get(error, "err_code")) == STORE_FULL;
+        json_int_t which = json_integer_value(json_object_get(error, "err_code"));
 
         /* A full stream refuses with the code of servers that have no leader yet, or read their accounts. */
-        refuse(ret, full ? REFUSED : code,
+        refuse(ret,
+               which == STORE_FULL ? REFUSED
+               : which == NO_PEERS ? BUS_UNAVAILABLE
+                                   : code,
                json_string_value(json_object_get(error, "description")));
     } else {
         refuse(ret, BUS_UNAVAILABLE, "its answer is no JSON");

@@ -25,7 +25,8 @@ static json_t *taken(const json_t *object, const char *name)
 
 static bool is_own(const char *stream)
 {
-    return strcmp(stream, BUS_DEAD) == 0 || strncmp(stream, "KITH-", 5) == 0;
+    return strcmp(stream, BUS_DEAD) == 0 || strncmp(stream, "KITH-", 5) == 0 ||
+           strncmp(stream, "KV_KITH-", 8) == 0;
 }
 
 bool bus_is_queue(const json_t *info)

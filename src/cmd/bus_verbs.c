@@ -17,9 +17,23 @@ int kith_bus(struct kith *k)
         {"queue rm", bus_remove},
         {"queue retry", bus_queue_retry},
         {"queue serve", bus_serve},
+        {"rule apply", bus_rule_apply},
+        {"rule list", bus_rule_list},
+        {"rule show", bus_rule_show},
+        {"rule rm", bus_rule_remove},
+        {"rule test", bus_rule_test},
+        {"rule serve", bus_rule_serve},
+        {"rule do", bus_rule_do},
         {"send", bus_send},
         {"receive", bus_receive},
         {"messages grow", bus_grow},
+        {"messages join", bus_topics_join},
+        {"messages pass", bus_topics_pass},
+        {"functions", bus_functions},
+        {"functions openapi", bus_functions_openapi},
+        {"functions serve", bus_function_serve},
+        {"call", bus_call},
+        {"call many", bus_call_many},
     };
 
     for (size_t i = 0; i < sizeof(verbs) / sizeof(*verbs); i++) {

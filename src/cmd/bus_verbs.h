@@ -16,7 +16,8 @@
 #define BUS_WORKERS "workers"
 #define BUS_DEAD    "DEAD" /* the stream of dead letters: dead.STREAM.CONSUMER.SUBJECT */
 
-#define BUS_LATER "KITH-LATER" /* the stream of messages that come later: later.SUBJECT */
+#define BUS_TOPICS "kith-topics" /* the service that joins topics with subjects */
+#define BUS_LATER  "KITH-LATER"  /* the stream of messages that come later: later.SUBJECT */
 
 struct bus_link {
     struct kith *k;
@@ -91,6 +92,17 @@ int bus_for_nobody(struct bytes subject); /* says so */
 
 /* Makes the streams that dead letters and delays need, and has the service `kith-bus` move them. */
 int bus_dead_prepare(struct bus_link *b);
+/* Applies a service of one instance that runs this program with a key of its own; argv[0] is filled in, as is all of
+ * *spec but its name, environment, user, partition, grace and rights. */
+int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, uint32_t argv_n);
+int bus_dead_stream(struct bus_link *b); /* the stream of dead letters alone */
+/* Has a service run `kith-bus GROUP serve`, with a key that may do everything on the bus, unless it is there. */
+int bus_helper_apply(struct kith *k, const char *name, const char *group);
+bool bus_has_service(struct kith *k, const char *name);
+/* For a service that starts as root: connects with the peer of this host, whose socket is root's; then it can become
+ * nobody. */
+int bus_own_peer(struct kith *k);
+int bus_be_nobody(void);
 /* How many dead ones a queue has. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
 bool bus_is_queue(const json_t *info);                /* by what JetStream says of a stream */
@@ -107,7 +119,21 @@ void bus_headers_copy(struct buf *out, struct bytes lines);
 /* 3 where there are three servers. */
 int bus_replicas(const struct bus_link *b);
 
+/* Calls of functions. Requests say how long the caller waits, in ms, unless it is the usual time; who answers is in a
+ * queue group, and says now and then that it works on it still, to BUS_ALIVE and the subject of the answer. */
+#define BUS_TIMEOUT  "Kith-Timeout"
+#define BUS_USUAL_MS 30000
+#define BUS_GROUP    "q" /* as NATS's own libraries call it */
+struct function_book;
+/* What the peer says of services, and what answers on the bus beside these; `b` NULL: the former alone. */
+void bus_learn_functions(struct kith *k, struct bus_link *b, struct function_book *ret);
+
 /* The verbs. */
+int bus_functions(struct kith *k);
+int bus_functions_openapi(struct kith *k);
+int bus_function_serve(struct kith *k); /* what runs the programs of `run: {function: ...}` */
+int bus_call(struct kith *k);
+int bus_call_many(struct kith *k);
 int bus_streams(struct kith *k);
 int bus_stream_new(struct kith *k);
 int bus_queues(struct kith *k);
@@ -117,7 +143,16 @@ int bus_send(struct kith *k);
 int bus_receive(struct kith *k);
 int bus_queue_retry(struct kith *k);
 int bus_grow(struct kith *k);
-int bus_serve(struct kith *k); /* what the service kith-bus runs */
+int bus_topics_join(struct kith *k);
+int bus_topics_pass(struct kith *k); /* what the service BUS_TOPICS runs */
+int bus_serve(struct kith *k);       /* what the service kith-bus runs */
+int bus_rule_apply(struct kith *k);
+int bus_rule_list(struct kith *k);
+int bus_rule_show(struct kith *k);
+int bus_rule_remove(struct kith *k);
+int bus_rule_test(struct kith *k);
+int bus_rule_do(struct kith *k);    /* what the service kith-do runs */
+int bus_rule_serve(struct kith *k); /* what the service kith-rules runs */
 
 /* What the service does, by so many connections, until one is lost. */
 #define BUS_LINKS 3

@@ -75,6 +75,8 @@ static int run(struct kith *k, int argc, char **argv, struct buf *why)
     if (!k->args.words_n && args_has(&k->args, FLAG_HELP))
         return help(k);
     k->verb = help_find(&k->args, &words, why);
+    if (!k->verb && args_has(&k->args, FLAG_HELP) && help_family(&k->out, &k->args))
+        return kith_print(k);
     if (!k->verb)
         return kith_usage(k, "%s", buf_cstr(why));
     if (args_has(&k->args, FLAG_HELP))

@@ -1,9 +1,11 @@
 /* The verbs about service files: validate and apply. */
+#include "calls/function_book.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_files.h"
 #include "cmd/kith_object.h"
 #include "cmd/kith_wait.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 int kith_validate(struct kith *k)
@@ -92,6 +94,61 @@ static struct bytes *foretell(struct kith *k, const struct service_file *file, s
     return ret;
 }
 
+/* ---- functions ---- */
+
+static const struct function_spec *function_of(const struct function_spec *all, uint32_t n,
+                                               struct bytes name)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        if (bytes_equal(all[i].name, name))
+            return &all[i];
+    }
+    return NULL;
+}
+
+static unsigned long first_number(const struct function_spec *f)
+{
+    return strtoul((const char *)f->version.data, NULL, 10); /* a dot follows */
+}
+
+/* A function that callers of the running version can no longer rely on has to say so by its version. */
+static int check_function(const struct function_spec *old, const struct function_spec *next)
+{
+    struct buf why = {0};
+    int status = KITH_DONE;
+
+    if (old && first_number(old) == first_number(next) && !function_goes_on(old, next, &why))
+        status = kith_failed(BYTES_FMT " " BYTES_FMT " would refuse callers of " BYTES_FMT
+                                       ", which runs: %s; call it %lu.0.0, or let them in",
+                             BYTES_ARG(next->name), BYTES_ARG(next->version),
+                             BYTES_ARG(old->version), buf_cstr(&why), first_number(old) + 1);
+    buf_deinit(&why);
+    return status;
+}
+
+static int check_functions(struct kith *k, const struct service_file *file)
+{
+    int status = KITH_DONE;
+
+    for (uint32_t i = 0; status == KITH_DONE && i < file->count; i++) {
+        const struct service_spec *next = &file->specs[i];
+
+        if (!next->functions_n)
+            continue;
+        struct ask told = ask_once(k, WIRE_GET_SERVICES,
+                                   &(struct get_services){.service = next->name}, FORETOLD_WAIT_MS);
+        const struct services *all =
+            told.result == KITH_CLIENT_OK && told.kind == WIRE_SERVICES ? told.answer : NULL;
+        const struct service_spec *old = all && all->services_n ? all->services[0].spec : NULL;
+
+        for (uint32_t n = 0; old && status == KITH_DONE && n < next->functions_n; n++)
+            status = check_function(
+                function_of(old->functions, old->functions_n, next->functions[n].name),
+                &next->functions[n]);
+    }
+    return status;
+}
+
 /* ---- apply ---- */
 
 static int apply(struct kith *k, const struct service_file *file, kith_time deadline_us)
@@ -100,6 +157,9 @@ static int apply(struct kith *k, const struct service_file *file, kith_time dead
     struct arena mem = {0};
     struct bytes *nowhere = NULL;
     int status = ask_ack(k, &request.ack);
+
+    if (status == KITH_DONE)
+        status = check_functions(k, file);
 
     if (status == KITH_DONE &&
         !args_has(&k->args, FLAG_WAIT)) /* else it is told while that is waited for */

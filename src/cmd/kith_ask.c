@@ -208,9 +208,10 @@ const void *ask_long(struct kith *k, enum wire_kind kind, const void *request,
     return NULL;
 }
 
-const struct bus *ask_bus(struct kith *k, int *ret_status)
+const struct bus *ask_bus(struct kith *k, const char *service, int *ret_status)
 {
-    const struct bus *says = ask(k, WIRE_GET_BUS, &(struct get_bus){0}, WIRE_BUS, ret_status);
+    struct get_bus request = {.service = bytes_str(service ? service : "")};
+    const struct bus *says = ask(k, WIRE_GET_BUS, &request, WIRE_BUS, ret_status);
 
     if (!says || !says->problem.len)
         return says;

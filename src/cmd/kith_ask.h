@@ -35,7 +35,7 @@ int ask_and_show(struct kith *k, enum wire_kind kind, const void *request, enum 
                  enum view_shape shape);
 
 /* Where the message bus is. NULL: *ret_status, and it has been said, also that none runs. */
-const struct bus *ask_bus(struct kith *k, int *ret_status);
+const struct bus *ask_bus(struct kith *k, const char *service, int *ret_status);
 
 /* For streams: a frame that is not waited for, and the next one that comes until then (KITH_CLIENT_TIMEOUT: none). */
 void ask_tell(struct kith *k, enum wire_kind kind, const void *message);

@@ -1,5 +1,7 @@
 #include "cmd/kith_beside.h"
 
+#include "spec/function_keys.h"
+
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -22,19 +24,20 @@ static const char *folder_of(const char *path, struct arena *mem)
     return arena_str(mem, bytes_str(real));
 }
 
-/* A command line, if its program is beside the file. */
-static void resolve(const struct bytes **argv, uint32_t n, const char *folder, struct arena *mem)
+/* A command line, if its program, which is argv[at], is beside the file. */
+static void resolve(const struct bytes **argv, uint32_t n, uint32_t at, const char *folder,
+                    struct arena *mem)
 {
-    if (n == 0 || !is_beside((*argv)[0]))
+    if (n <= at || !is_beside((*argv)[at]))
         return;
-    struct bytes program = (*argv)[0];
+    struct bytes program = (*argv)[at];
 
     if (memcmp(program.data, "./", 2) == 0)
         program = bytes_of(program.data + 2, program.len - 2);
     struct bytes *copy = arena_array(mem, n, sizeof(*copy));
 
     memcpy(copy, *argv, n * sizeof(*copy));
-    copy[0] = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(program)));
+    copy[at] = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(program)));
     *argv = copy;
 }
 
@@ -51,10 +54,10 @@ void beside_resolve(struct service_file *file, const char *path, struct arena *m
 
         if (s->container.image.len > 0)
             continue; /* its programs are beside nothing here */
-        resolve(&s->argv, s->argv_n, folder, mem);
-        resolve(&s->check.argv, s->check.argv_n, folder, mem);
-        resolve(&s->before_start.argv, s->before_start.argv_n, folder, mem);
-        resolve(&s->before_stop.argv, s->before_stop.argv_n, folder, mem);
+        resolve(&s->argv, s->argv_n, functions_program(s), folder, mem);
+        resolve(&s->check.argv, s->check.argv_n, 0, folder, mem);
+        resolve(&s->before_start.argv, s->before_start.argv_n, 0, folder, mem);
+        resolve(&s->before_stop.argv, s->before_stop.argv_n, 0, folder, mem);
     }
     file->specs = specs;
 }

@@ -23,8 +23,11 @@ const struct verb_group verb_groups[] = {
     {"Data, and what was overwritten",
      {"data", "move", "rebalance", "backup", "commands", "conflicts", "undo"}},
     {"Messages, keys and locks",
-     {"publish", "subscribe", "messages", "messages grow", "send", "receive", "queue", "queue new",
-      "queue rm", "queue retry", "stream", "stream new", "stream rm", "sessions", "end session"}},
+     {"publish", "subscribe", "messages", "messages grow", "messages join", "messages pass", "send",
+      "receive", "queue", "queue new", "queue rm", "queue retry", "stream", "stream new",
+      "stream rm", "sessions", "end session"}},
+    {"Rules about messages", {"rule apply", "rule list", "rule show", "rule rm", "rule test"}},
+    {"Functions", {"functions", "functions openapi", "call", "call many", "functions serve"}},
     {"Who may do what", {"cluster init", "token new", "key new"}},
     {"More", {NULL}},
 };

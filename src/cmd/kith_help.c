@@ -39,6 +39,15 @@ static void flags(struct buf *out, uint64_t which)
     }
 }
 
+static void list_verb(struct buf *out, const struct verb *verb)
+{
+    struct buf name = {0};
+
+    buf_printf(&name, "%s %s", verb->name, verb->words);
+    explain(out, buf_cstr(&name), verb->summary);
+    buf_deinit(&name);
+}
+
 static void list_group(struct buf *out, const struct verb_group *group)
 {
     size_t at = 0;
@@ -46,13 +55,8 @@ static void list_group(struct buf *out, const struct verb_group *group)
 
     if (verb)
         buf_printf(out, "\n%s:\n", group->title);
-    for (; verb; verb = group_next(group, &at)) {
-        struct buf name = {0};
-
-        buf_printf(&name, "%s %s", verb->name, verb->words);
-        explain(out, buf_cstr(&name), verb->summary);
-        buf_deinit(&name);
-    }
+    for (; verb; verb = group_next(group, &at))
+        list_verb(out, verb);
 }
 
 void help_program(struct buf *out)
@@ -80,6 +84,27 @@ void help_verb(struct buf *out, const struct verb *verb)
     if (verb->flags)
         buf_str(out, "\nWith every verb:\n");
     flags(out, FLAGS_EVERYWHERE);
+}
+
+static bool begins_with(const struct verb *verb, const char *word)
+{
+    size_t len = strlen(word);
+
+    return strncmp(verb->name, word, len) == 0 && verb->name[len] == ' ';
+}
+
+bool help_family(struct buf *out, const struct args *args)
+{
+    size_t before = out->len;
+
+    for (size_t i = 0; args->words_n == 1 && i < kith_verbs_n; i++) {
+        if (!begins_with(&kith_verbs[i], args->words[0]))
+            continue;
+        if (out->len == before)
+            buf_printf(out, "kith %s ...\n\n", args->words[0]);
+        list_verb(out, &kith_verbs[i]);
+    }
+    return out->len > before;
 }
 
 /* The name of `verb` as it stands at the beginning of the words: how many of them; 0: it does not. */
@@ -121,10 +146,8 @@ static const char *nearest_verb(const struct args *args)
 /* "cluster" alone: the verbs that begin so. */
 static bool half_a_verb(const char *word, struct buf *why)
 {
-    size_t len = strlen(word);
-
     for (size_t i = 0; i < kith_verbs_n; i++)
-        if (strncmp(kith_verbs[i].name, word, len) == 0 && kith_verbs[i].name[len] == ' ') {
+        if (begins_with(&kith_verbs[i], word)) {
             buf_printf(why, "'%s' is half a verb; did you mean '%s'?", word, kith_verbs[i].name);
             return true;
         }

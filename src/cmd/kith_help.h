@@ -6,6 +6,9 @@
 void help_program(struct buf *out);
 void help_verb(struct buf *out, const struct verb *verb);
 
+/* The verbs that begin with the only word, such as `kith rule -h`; false: there is none. */
+bool help_family(struct buf *out, const struct args *args);
+
 /* The verb that the words begin with, and how many words its name takes. NULL: none; *why then names the nearest. */
 const struct verb *help_find(const struct args *args, int *ret_words, struct buf *why);
 

@@ -14,35 +14,65 @@ static int write_one(struct kith *k, const char *folder, const char *name, struc
     return status;
 }
 
-/* As NATS's own command line takes them. */
-static int write_key(struct kith *k, const char *folder, const struct bus *says)
+static void print_list(struct buf *out, const struct bytes *items, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        buf_printf(out, "%s" BYTES_FMT, i ? "," : "", BYTES_ARG(items[i]));
+}
+
+/* As NATS's own command line takes them, and mosquitto's. */
+static void print_examples(struct kith *k, const char *folder, const struct bus *says)
+{
+    buf_str(&k->out, "nats --server ");
+    print_list(&k->out, says->servers, says->servers_n);
+    buf_printf(&k->out, " --nkey %s/messages.nk --tlsca %s/messages-ca.pem\n", folder, folder);
+    if (!says->mqtt_n)
+        return;
+    struct bytes at = says->mqtt[0];
+    size_t host = at.len;
+
+    while (host && at.data[host - 1] != ':')
+        host--;
+    buf_printf(&k->out,
+               "mosquitto_sub -h %.*s -p %.*s -u '" BYTES_FMT
+               "' -P \"$(cat %s/messages-password)\" --cafile %s/messages-ca.pem -t 'orders/#'\n",
+               (int)(host ? host - 1 : 0), (const char *)at.data, (int)(at.len - host),
+               (const char *)at.data + host, BYTES_ARG(says->user), folder, folder);
+}
+
+static int write_key(struct kith *k, const char *folder, const char *service,
+                     const struct bus *says)
 {
     if (!says->key.len)
         return kith_failed("this host does not know the cluster's keys yet: ask again");
+    if (service && !bytes_equal_str(says->user, service)) /* it would be a key to everything */
+        return kith_failed("the daemon of this host is older and hands out no service's key");
     int status = write_one(k, folder, "messages.nk", says->key);
 
     if (status == 0)
         status = write_one(k, folder, "messages-ca.pem", says->authority);
+    if (status == 0 && says->mqtt_n)
+        status = write_one(k, folder, "messages-password", says->password);
     if (status)
         return status;
-    kith_tell("a key that may do everything is in %s. For example:", folder);
-    buf_str(&k->out, "nats --server ");
-    for (uint32_t i = 0; i < says->servers_n; i++)
-        buf_printf(&k->out, "%s" BYTES_FMT, i ? "," : "", BYTES_ARG(says->servers[i]));
-    buf_printf(&k->out, " --nkey %s/messages.nk --tlsca %s/messages-ca.pem\n", folder, folder);
+    if (service)
+        kith_tell("the key of the service %s is in %s. For example:", service, folder);
+    else
+        kith_tell("a key that may do everything is in %s. For example:", folder);
+    print_examples(k, folder, says);
     return kith_print(k);
 }
 
 int kith_messages(struct kith *k)
 {
-    const char *folder = kith_word(k, 0);
+    const char *folder = kith_word(k, 0), *service = kith_word(k, 1);
     int status;
-    const struct bus *says = ask_bus(k, &status);
+    const struct bus *says = ask_bus(k, service, &status);
 
     if (!says)
         return status;
     if (folder)
-        return write_key(k, folder, says);
+        return write_key(k, folder, service, says);
     view_answer(&k->out, WIRE_BUS, says, kith_style(k, VIEW_LIST));
     return kith_print(k);
 }

@@ -1,5 +1,6 @@
 #include "cmd/kith_run_child.h"
 #include "base/mem.h"
+#include "cmd/kith_run_fetch.h"
 #include "cmd/kith_run_user.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -207,6 +208,24 @@ static void fail_child(struct plan *p, const char *what)
     _exit(status);
 }
 
+/* execvp has the kernel begin a new process image for each folder of PATH, also where no such file is. */
+static void execute(char **argv)
+{
+    char path[PATH_MAX];
+    const char *dir = strchr(argv[0], '/') == NULL ? getenv("PATH") : NULL;
+    while (dir != NULL) {
+        int len = (int)strcspn(dir, ":");
+        int n =
+            snprintf(path, sizeof path, "%.*s/%s", len > 0 ? len : 1, len > 0 ? dir : ".", argv[0]);
+        if (n > 0 && n < (int)sizeof path && access(path, X_OK) == 0) {
+            execv(path, argv);
+            break;
+        }
+        dir = dir[len] == ':' ? dir + len + 1 : NULL;
+    }
+    execvp(argv[0], argv); /* knows what else there is to try, and what to say */
+}
+
 static int become_program(void *arg)
 {
     struct plan *p = arg;
@@ -221,7 +240,7 @@ static int become_program(void *arg)
         fail_child(p, wrong);
     close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     environ = p->env;
-    execvp(p->argv[0], p->argv);
+    execute(p->argv);
     fail_child(p, p->argv[0]);
     return 127;
 }
@@ -231,6 +250,8 @@ static char **make_argv(const struct run_intent *in, struct arena *mem)
     char **argv = arena_array(mem, in->argv_n + 1, sizeof *argv);
     for (uint32_t i = 0; i < in->argv_n; i++)
         argv[i] = arena_str(mem, in->argv[i]);
+    if (in->argv_n > 0 && strcmp(argv[0], "kith-bus") == 0) /* what runs functions is Kith's own */
+        argv[0] = fetch_beside(mem, "kith-bus");
     return argv;
 }
 

@@ -11,7 +11,7 @@
 static bool look_as_before(struct kith *k, const struct wait *w, struct bytes name,
                            struct buf *line)
 {
-    struct ask a = ask_once(k, WIRE_GET_SERVICES, &(struct get_services){name}, STEP_MS);
+    struct ask a = ask_once(k, WIRE_GET_SERVICES, &(struct get_services){.service = name}, STEP_MS);
 
     if (a.result != KITH_CLIENT_OK || (a.kind != WIRE_SERVICES && a.kind != WIRE_FAILED))
         return false;

@@ -1,7 +1,7 @@
 #include "cmd/kithd_flags.h"
 #include "base/nearest.h"
 #include "cmd/kithd_given.h"
-#include "control/bus/bus_service.h"
+#include "cmd/kithd_tags.h"
 #include "shell/log.h"
 #include "shell/server_sockets.h"
 #include "shell/streams/stream_actor.h"
@@ -277,6 +277,8 @@ static void merge(struct config *c, const struct config *file)
         c->port_base = file->port_base;
     c->insecure = c->insecure || file->insecure;
     c->messages = c->messages || file->messages;
+    c->doors = file->doors; /* they are no flag */
+    c->doors_n = file->doors_n;
 }
 
 static int read_file(struct given *g, struct arena *mem, struct buf *why)
@@ -411,28 +413,6 @@ static const char *host_name(struct arena *mem)
     return arena_str(mem, bytes_str(name[0] != '\0' ? name : "host"));
 }
 
-/* That it may carry the message bus is a tag, too (control/bus/bus_service.h), so that all hosts know. */
-static int read_tags(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
-{
-    struct pair *tags = arena_array(mem, c->tags_n + 1, sizeof *tags);
-    for (uint32_t i = 0; i < c->tags_n; i++)
-        tags[i] = c->tags[i];
-    f->tags = tags;
-    f->tags_n = c->tags_n;
-    if (!c->messages)
-        return 0;
-    tags[f->tags_n++] = (struct pair){bytes_str(BUS_TAG), bytes_str("on")};
-    if (c->insecure)
-        buf_str(
-            why,
-            "--messages: the bus's keys are made of the cluster's, and with --insecure there are none; "
-            "make some with `kith cluster init` and `kith token new`\n");
-    else if (f->tags_n > CONFIG_MAX_TAGS)
-        buf_printf(why, "--messages is told to others as a tag: there is room for %d others\n",
-                   CONFIG_MAX_TAGS - 1);
-    return why->len > 0;
-}
-
 static int finish(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
 {
     f->data = text_or(c->data, FLAGS_DATA, mem);
@@ -465,7 +445,7 @@ static int finish(struct flags *f, const struct config *c, struct arena *mem, st
         seeds[i] = seed_uri(c->seeds[i], mem);
     f->seeds = seeds;
     f->seeds_n = c->seeds_n;
-    if (read_tags(f, c, mem, why) != 0 || read_ways(f, c, mem, why) != 0 ||
+    if (kithd_tags_read(f, c, mem, why) != 0 || read_ways(f, c, mem, why) != 0 ||
         read_range(f, c->ports, mem, why) != 0 || kithd_shares_read(&f->shares, c, mem, why) != 0 ||
         read_level(f, c->log_level, mem, why) != 0)
         return 1;

@@ -62,7 +62,8 @@ programs += {'kith': {
 }}
 # The same with a client of the message bus: `kith` calls it for the verbs about that.
 programs += {'kith-bus': {
-    'sources': files('bus_dead.c', 'bus_grow.c', 'bus_later.c', 'bus_link.c', 'bus_move.c', 'bus_receive.c', 'bus_send.c', 'bus_show.c', 'bus_streams.c', 'bus_verbs.c', 'nats.c', 'nats_frame.c'),
+    'sources': files('bus_dead.c', 'bus_grow.c', 'bus_later.c', 'bus_link.c', 'bus_move.c', 'bus_receive.c', 'bus_rule_do.c', 'bus_rule_out.c', 'bus_rule_seen.c', 'bus_rule_serve.c', 'bus_rule_state.c', 'bus_rule_test.c', 'bus_rules.c', 'bus_send.c', 'bus_show.c', 'bus_streams.c', 'bus_tap.c', 'bus_topics.c', 'bus_verbs.c', 'nats.c', 'nats_address.c', 'nats_frame.c') +
+               files('bus_call.c', 'bus_function.c', 'bus_functions.c', 'bus_program.c'),
     'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, gnutls, jansson, sodium],
     'install': get_option('libexecdir') / 'kith',
 }}
@@ -79,7 +80,7 @@ planted = files(
 )
 
 programs += {'kithd': {
-    'sources': files('kithd.c', 'kithd_dns.c', 'kithd_flags.c', 'kithd_history.c', 'kithd_http.c', 'kithd_pages.c', 'kithd_shares.c', 'kithd_start.c', 'kithd_ways.c', 'own_addr.c', 'roff.c'),
+    'sources': files('kithd.c', 'kithd_dns.c', 'kithd_flags.c', 'kithd_history.c', 'kithd_http.c', 'kithd_pages.c', 'kithd_shares.c', 'kithd_start.c', 'kithd_tags.c', 'kithd_ways.c', 'own_addr.c', 'roff.c'),
     'deps': [kith_consul_dep, kith_native_dep, kith_web_dep, kith_http_dep, kith_dns_dep, kith_shell_dep, kith_spec_dep, kith_store_dep, kith_trust_dep, protocols_dep, version_dep],
     'install': get_option('sbindir'),
 }}

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith_ask.h"
+#include "cmd/nats_address.h"
 #include "trust/bus_keys.h"
 
 #include <assert.h>
@@ -11,7 +12,6 @@
 #include <jansson.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sodium.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -30,6 +30,7 @@ struct nats {
     struct buf out, why;
     char inbox[96], reply[128], chunks[128];
     uint64_t requests;
+    unsigned others; /* subscriptions beside that to the inbox */
     struct nats_server server;
 };
 
@@ -94,7 +95,8 @@ static int write_all(struct nats *n, kith_time until_us)
         r = outcome(n, sent, POLLOUT, until_us);
         at += r == 0 ? (size_t)sent : 0;
     }
-    memmove(n->out.data, n->out.data + at, n->out.len - at);
+    if (at < n->out.len) /* of an empty buffer there is no memory */
+        memmove(n->out.data, n->out.data + at, n->out.len - at);
     n->out.len -= at;
     return r > 0 ? r : 0;
 }
@@ -182,6 +184,11 @@ int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us)
     return r;
 }
 
+struct pollfd nats_poll(const struct nats *n)
+{
+    return (struct pollfd){.fd = n->fd, .events = n->out.len ? POLLIN | POLLOUT : POLLIN};
+}
+
 int nats_wait(struct nats *const *all, size_t count, kith_time until_us)
 {
     struct pollfd p[WAIT_MAX];
@@ -189,8 +196,7 @@ int nats_wait(struct nats *const *all, size_t count, kith_time until_us)
 
     assert(count <= WAIT_MAX);
     for (size_t i = 0; i < count; i++)
-        p[i] = (struct pollfd){.fd = all[i]->fd,
-                               .events = all[i]->out.len ? POLLIN | POLLOUT : POLLIN};
+        p[i] = nats_poll(all[i]);
     return left_us > 0 && poll(p, count, (int)(left_us / KITH_MS) + 1) ? 0 : NATS_LATE;
 }
 
@@ -225,6 +231,27 @@ const char *nats_chunks(const struct nats *n)
 int nats_answer(struct nats *n, const struct nats_frame *f, kith_time until_us)
 {
     return f->reply.len ? publish(n, &(struct nats_message){.subject = f->reply}, until_us) : 0;
+}
+
+void nats_subscribe(struct nats *n, const char *subject, const char *queue)
+{
+    buf_printf(&n->out, "SUB %s %s %u\r\n", subject, queue, ++n->others + 1); /* 1 is the inbox */
+}
+
+int nats_flush(struct nats *n, kith_time until_us)
+{
+    return write_all(n, until_us);
+}
+
+void nats_unsubscribe(struct nats *n)
+{
+    for (; n->others; n->others--)
+        buf_printf(&n->out, "UNSUB %u\r\n", n->others + 1);
+}
+
+void nats_say(struct nats *n, struct nats_message m)
+{
+    print_message(&n->out, &m);
 }
 
 static struct bytes reply_of(struct nats *n, uint64_t token)
@@ -419,30 +446,6 @@ static int greet(struct nats *n, const struct nats_config *c, const char *host, 
     return r == NATS_LATE ? lost(n, "it does not answer in time", "") : r;
 }
 
-/* "tls://ADDR:PORT" or "ADDR:PORT", an IPv6 address in brackets. */
-static bool split(struct bytes server, char *host, size_t size, const char **port)
-{
-    struct bytes scheme = bytes_str("tls://");
-
-    if (bytes_starts(server, scheme))
-        server = bytes_of(server.data + scheme.len, server.len - scheme.len);
-    if (!server.len || server.len >= size)
-        return false;
-    memcpy(host, server.data, server.len);
-    host[server.len] = 0;
-    char *colon = strrchr(host, ':');
-
-    if (!colon)
-        return false;
-    *colon = 0;
-    *port = colon + 1;
-    if (host[0] == '[' && colon[-1] == ']') {
-        colon[-1] = 0;
-        memmove(host, host + 1, strlen(host));
-    }
-    return true;
-}
-
 static struct nats *open_one(const struct nats_config *c, struct bytes server, kith_time until_us,
                              struct buf *why)
 {
@@ -455,8 +458,9 @@ static struct nats *open_one(const struct nats_config *c, struct bytes server, k
              (int)(c->name.len < 64 ? c->name.len : 64), (const char *)c->name.data,
              randombytes_random(), randombytes_random());
     snprintf(n->chunks, sizeof(n->chunks), "%s.chunks", n->inbox);
-    int r = split(server, host, sizeof(host), &port) ? connect_to(n, host, port, until_us)
-                                                     : lost(n, "it is no ADDR:PORT", "");
+    int r = nats_address_split(server, host, sizeof(host), &port)
+                ? connect_to(n, host, port, until_us)
+                : lost(n, "it is no ADDR:PORT", "");
 
     if (r == 0)
         r = greet(n, c, host, until_us);

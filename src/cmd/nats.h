@@ -11,6 +11,8 @@
 #include "base/time.h"
 #include "cmd/nats_frame.h"
 
+#include <poll.h>
+
 struct nats;
 
 enum { NATS_LATE = 3, NATS_LOST = 4 };
@@ -51,6 +53,18 @@ bool nats_token(const struct nats *n, const struct nats_frame *f,
 
 /* The next message that comes to any name below the inbox. */
 int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us);
+
+/* Also to hear of a subject; of those in a queue group one gets each message. Goes out with the next nats_next(), as
+ * does what is said to somebody else's subject, of which nothing comes back. */
+void nats_subscribe(struct nats *n, const char *subject, const char *queue);
+void nats_unsubscribe(struct nats *n); /* from all of these */
+void nats_say(struct nats *n, struct nats_message m);
+
+/* Sends what was posted, and waits for nothing. */
+int nats_flush(struct nats *n, kith_time until_us);
+
+/* For who waits for other things, too, once nats_next() is late. */
+struct pollfd nats_poll(const struct nats *n);
 
 /* Until one of several connections has something to do: nats_next() with the time 0 does it, or is late. */
 int nats_wait(struct nats *const *all, size_t count, kith_time until_us);

@@ -1,5 +1,6 @@
 #include "consul/filter_internal.h"
 
+#include "base/bracket.h"
 #include "http/target.h"
 #include "query/query_pattern.h"
 
@@ -53,20 +54,6 @@ static size_t quote_end(const struct parser *p, size_t from)
     return SIZE_MAX;
 }
 
-/* Behind ["..."], or where it began when there is none. */
-static size_t skip_bracket(const struct parser *p, size_t from)
-{
-    const uint8_t *s = p->text.data;
-
-    if (from + 1 >= p->text.len || s[from] != '[' || s[from + 1] != '"')
-        return from;
-    size_t end = from + 2;
-
-    while (end < p->text.len && s[end] != '"')
-        end++;
-    return end + 1 < p->text.len && s[end + 1] == ']' ? end + 2 : from;
-}
-
 static size_t word_end(const struct parser *p, size_t from)
 {
     size_t at = from, before;
@@ -75,7 +62,7 @@ static size_t word_end(const struct parser *p, size_t from)
         before = at;
         while (at < p->text.len && is_word(p->text.data[at]))
             at++;
-        at = skip_bracket(p, at);
+        at = bracket_end(p->text, at);
     } while (at != before);
     return at;
 }

@@ -1,6 +1,7 @@
 /* Kith's own API: what changes something. Each is the message that `kith` sends, and the peer asks who may. */
 #include "native/native.h"
 #include "native/native_ask.h"
+#include "spec/function_keys.h"
 #include "spec/service_file.h"
 #include "wire/gen/bridge.h"
 
@@ -181,7 +182,7 @@ static const char *beside(const struct service_file *file)
 {
     for (uint32_t i = 0; i < file->count; i++) {
         const struct service_spec *s = &file->specs[i];
-        const struct bytes *programs[] = {s->argv_n ? s->argv : NULL,
+        const struct bytes *programs[] = {s->argv_n ? s->argv + functions_program(s) : NULL,
                                           s->check.argv_n ? s->check.argv : NULL,
                                           s->before_start.argv_n ? s->before_start.argv : NULL,
                                           s->before_stop.argv_n ? s->before_stop.argv : NULL};

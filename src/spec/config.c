@@ -81,6 +81,22 @@ static void read_host_name(struct schema_context *c, const struct schema_key *ke
         *(struct bytes *)field = node->text;
 }
 
+/* On or off; or a list of the ways in that are open besides, which means on. */
+static void read_messages(struct schema_context *c, const struct schema_key *key,
+                          const struct yaml_node *node, void *field)
+{
+    struct config *config = field;
+    struct schema_key kind = *key;
+
+    kind.type = node->kind == YAML_LIST ? SCHEMA_NAMES : SCHEMA_BOOL;
+    kind.offset = node->kind == YAML_LIST ? offsetof(struct config, doors)
+                                          : offsetof(struct config, messages);
+    kind.offset_n = offsetof(struct config, doors_n);
+    kind.max_items = CONFIG_MAX_DOORS;
+    schema_read_value(c, &kind, node, config);
+    config->messages = config->messages || node->kind == YAML_LIST;
+}
+
 static const struct schema_choice profiles[] = {
     {"lan", CONFIG_PROFILE_LAN, false}, {"wan", CONFIG_PROFILE_WAN, false}, {NULL, 0, false}};
 
@@ -119,7 +135,7 @@ static const struct schema_key keys[] = {
      .max = ADDR_BYTES},
     {"overcommit", "overcommit: cpu=1.5", SCHEMA_TEXT, FIELD(overcommit), .min = 1,
      .max = ADDR_BYTES},
-    {"messages", "messages: on", SCHEMA_BOOL, FIELD(messages)},
+    {"messages", "messages: on, or [mqtt, websocket]", SCHEMA_CUSTOM, .read = read_messages},
     {"insecure", "insecure: false", SCHEMA_BOOL, FIELD(insecure)},
     {"port-base", "port-base: 5484", SCHEMA_U32, FIELD(port_base), .min = 1, .max = PORT_BASE_MAX},
     {"ports", "ports: 20000-29999", SCHEMA_TEXT, FIELD(ports), .min = 1, .max = ADDR_BYTES},

@@ -23,7 +23,8 @@
  *     devices: gpu=4:A100                   what services may ask for as resources.devices
  *     reserve: "cpu=0.5,memory=1GiB"        what is not for services; also disk=SIZE
  *     overcommit: cpu=1.5                   services may claim so many times what there is; also memory, disk
- *     messages: on                          this host may carry the message bus
+ *     messages: on                          this host may carry the message bus; or
+ *                                           [mqtt, websocket], to open these, too
  *     insecure: false
  *     port-base: 5484
  *     ports: 20000-29999                    given to services
@@ -66,6 +67,7 @@
 #define CONFIG_MAX_HTTP_NAMES 16
 #define CONFIG_MAX_DNS        4
 #define CONFIG_MAX_FORWARDS   3
+#define CONFIG_MAX_DOORS      2
 
 enum config_history { CONFIG_HISTORY_UNSET, CONFIG_HISTORY_ON, CONFIG_HISTORY_OFF };
 enum config_profile { CONFIG_PROFILE_UNSET, CONFIG_PROFILE_LAN, CONFIG_PROFILE_WAN };
@@ -95,6 +97,8 @@ struct config { /* what is not given is empty */
     struct bytes devices;             /* NAME=COUNT[:MODEL] */
     struct bytes reserve, overcommit; /* cpu=N,memory=N,disk=N */
     bool insecure, messages;
+    const struct bytes *doors; /* of the message bus; not checked here */
+    uint32_t doors_n;
     uint32_t port_base;        /* 0: not given */
     struct bytes ports;        /* LOW-HIGH */
     struct bytes user;         /* of services that name none */

@@ -238,7 +238,7 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
             if (spec->ports[i].inside)
                 want_image(c, yaml_get(document, "ports"), "ports.inside");
         }
-        if (!exec && !args)
+        if (!exec && !args && !yaml_get(run, "function"))
             spec_error(c->errors, run->at,
                        "run.exec is missing; write exec: [prog, arg], or image: NAME");
         if (spec->user.len && is_between(spec->user.data[0], '0', '9'))

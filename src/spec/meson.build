@@ -2,7 +2,7 @@
 kith_spec = static_library(
     'kith_spec',
     files(
-        'alert_file.c', 'heal_file.c', 'map_file.c', 'residency_file.c',
+        'alert_file.c', 'heal_file.c', 'map_file.c', 'residency_file.c', 'rule_file.c', 'rule_subject.c',
         'alert_when.c',
         'abroad_keys.c',
         'artifact_keys.c',
@@ -16,7 +16,7 @@ kith_spec = static_library(
         'container_keys.c',
         'errors.c',
         'spec_load.c',
-        'file_keys.c',
+        'file_keys.c', 'function_keys.c',
         'job_keys.c',
         'mesh_keys.c',
         'scenario.c',
@@ -27,17 +27,17 @@ kith_spec = static_library(
         'service_write.c',
         'signals.c',
         'units.c',
-        'yaml.c',
+        'yaml.c', 'yaml_json.c',
         'yaml_text.c',
         'yaml_write.c',
     ),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_wire_dep, kith_graph_dep, kith_calendar_dep, fyaml],
+    dependencies: [kith_wire_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
 )
 kith_spec_dep = declare_dependency(
     link_with: kith_spec,
     include_directories: kith_inc,
-    dependencies: [kith_wire_dep, kith_graph_dep, kith_calendar_dep, fyaml],
+    dependencies: [kith_wire_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
 )

@@ -66,12 +66,17 @@ void messages_check_variable(struct schema_context *c, const struct service_spec
             spec_error(c->errors, at,
                        "${messages." BYTES_FMT "} is for the service kith-nats alone",
                        BYTES_ARG(what));
-    } else if (!bytes_equal_str(what, "key")) {
-        spec_error(c->errors, at, "there are ${messages.key} and ${messages.authority}");
+    } else if (bytes_equal_str(what, "functions")) {
+        if (!spec->functions_n)
+            spec_error(c->errors, at, "${messages.functions}: there are none in `functions:`");
+    } else if (!bytes_equal_str(what, "key") && !bytes_equal_str(what, "password")) {
+        spec_error(c->errors, at,
+                   "there are ${messages.key}, ${messages.password} and ${messages.authority}");
     } else if (!spec->bus.uses) {
-        spec_error(
-            c->errors, at,
-            "${messages.key}: it has none; say what it may do: messages: {subscribe: [orders.>]}");
+        spec_error(c->errors, at,
+                   "${messages." BYTES_FMT
+                   "}: it has none; say what it may do: messages: {subscribe: [orders.>]}",
+                   BYTES_ARG(what));
     }
 }
 

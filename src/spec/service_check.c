@@ -5,6 +5,7 @@
 #include "spec/artifact_keys.h"
 #include "spec/container_keys.h"
 #include "spec/file_keys.h"
+#include "spec/function_keys.h"
 #include "spec/job_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
@@ -297,6 +298,7 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     check_check(c, spec, document);
     check_needs(c, spec, document);
     check_texts(c, spec, run, "exec");
+    check_texts(c, spec, run, "function");
     check_texts(c, spec, run, "args");
     check_texts(c, spec, run, "hosts");
     check_texts(c, spec, check, "exec");
@@ -310,5 +312,6 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     mesh_check(c, spec, document);
     scale_check(c, spec, document);
     abroad_check(c, spec, document);
+    functions_check(c, spec, document);
     check_size(c, spec, document);
 }

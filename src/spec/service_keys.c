@@ -4,6 +4,7 @@
 #include "spec/artifact_keys.h"
 #include "spec/container_keys.h"
 #include "spec/file_keys.h"
+#include "spec/function_keys.h"
 #include "spec/job_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
@@ -228,6 +229,8 @@ static const struct schema check_schema = {"check", "check.", TABLE(check_keys)}
 static const struct schema_key run_keys[] = {
     {"exec", "exec: [prog, arg, \"${addr}\"]", SCHEMA_TEXTS, LIST(service_spec, argv),
      .max_items = SERVICE_SPEC_ARGV_MAX_ITEMS, .max = SERVICE_SPEC_ARGV_MAX},
+    {"function", "function: [prog, arg]", SCHEMA_TEXTS, LIST(service_spec, argv),
+     .max_items = SERVICE_SPEC_ARGV_MAX_ITEMS, .max = SERVICE_SPEC_ARGV_MAX},
     {"image", "image: nginx:1.25, or image: \"oci:/srv/images:nginx\"", SCHEMA_CUSTOM,
      .read = container_read_image, .min = 1, .max = CONTAINER_SPEC_IMAGE_MAX},
     {"args", "args: [arg]", SCHEMA_CUSTOM, .read = container_read_args,
@@ -445,6 +448,8 @@ static const struct schema_key service_keys[] = {
      .sub = &sla_schema},
     {"messages", "messages: {publish: [orders.new], subscribe: [orders.>]}", SCHEMA_CUSTOM,
      FIELD(service_spec, bus), .read = messages_read},
+    {"functions", "functions: {shop.price: {version: 1.0.0}}", SCHEMA_CUSTOM,
+     .read = functions_read},
     {"scale", "scale: {min: 1, max: 10, by: requests}", SCHEMA_CUSTOM, .read = scale_read},
     {"env", "env: {NAME: \"value\"}", SCHEMA_PAIRS, LIST(service_spec, env),
      .max_items = SERVICE_SPEC_ENV_MAX_ITEMS},

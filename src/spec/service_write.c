@@ -1,6 +1,7 @@
 #include "spec/service_write.h"
 
 #include "spec/abroad_keys.h"
+#include "spec/function_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
 #include "spec/scale_keys.h"
@@ -141,8 +142,13 @@ static void write_run(struct buf *out, const struct service_spec *s)
 
     if (box->image.len)
         yaml_write(item(&l, "image"), box->image);
+    uint32_t own = functions_program(s);
+
     if (s->argv_n || !box->image.len)
-        print_texts(item(&l, box->arguments ? "args" : "exec"), s->argv, s->argv_n);
+        print_texts(item(&l, own              ? "function"
+                             : box->arguments ? "args"
+                                              : "exec"),
+                    s->argv + own, s->argv_n - own);
     if (box->workdir.len)
         yaml_write(item(&l, "workdir"), box->workdir);
     for (uint32_t i = 0; i < box->hosts_n; i++) {
@@ -455,6 +461,7 @@ void service_write(struct buf *out, const struct service_spec *s)
     abroad_write(out, &s->abroad);
     if (s->bus.uses)
         messages_write(out, &s->bus);
+    functions_write(out, s);
     write_pairs(out, "env", s->env, s->env_n);
     write_files(out, s);
     write_data(out, s);

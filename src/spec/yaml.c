@@ -258,6 +258,7 @@ static int add_scalar(struct builder *b, struct fy_event *event)
     node->at = at;
     node->text = text;
     node->block = style == FYSS_LITERAL || style == FYSS_FOLDED;
+    node->plain = style == FYSS_PLAIN;
     remember(b, event, node);
     return attach(b, node);
 }

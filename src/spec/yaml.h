@@ -26,6 +26,7 @@ struct yaml_node {
     struct spec_at at;
     struct bytes text; /* YAML_TEXT: without NUL bytes */
     bool block;        /* YAML_TEXT: over several lines, so that columns inside mean nothing */
+    bool plain;        /* YAML_TEXT: without quotes, so that it may be a number */
     struct bytes key;  /* in a map: the key that this is the value of */
     struct spec_at key_at;
     struct yaml_node *items; /* of a map or list, in the order of the text */

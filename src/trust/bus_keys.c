@@ -130,6 +130,15 @@ void bus_keys_seed(struct buf *out, const struct key32 *bus, struct bytes name)
     print_user(out, bus, name, /* is_seed= */ true);
 }
 
+void bus_keys_password(struct buf *out, const struct key32 *bus, struct bytes name)
+{
+    struct key32 secret;
+
+    keys_mac(&secret, bytes_of(bus->b, sizeof(bus->b)), "kith messages password", name);
+    print_base32(out, secret.b, sizeof(secret.b));
+    keys_wipe(&secret, sizeof(secret));
+}
+
 /* ---- certificates ---- */
 
 static void certify(struct buf *out, const struct x509 *c, const struct sign_pair *by)

@@ -16,6 +16,9 @@ void bus_keys_derive(struct key32 *ret, const struct key32 *ring_secret);
 void bus_keys_user(struct buf *out, const struct key32 *bus, struct bytes name);
 void bus_keys_seed(struct buf *out, const struct key32 *bus, struct bytes name);
 
+/* The same user by name and password, for MQTT, whose clients cannot sign. */
+void bus_keys_password(struct buf *out, const struct key32 *bus, struct bytes name);
+
 /* An nkey as NATS writes it. */
 void bus_keys_print(struct buf *out, const struct key32 *key, bool is_seed);
 /* The other way round, for a client that signs with it. False: it is no user's seed. */

@@ -441,6 +441,8 @@ static COLUMNS(failed, failed);
 
 static const struct column bus_items[] = {
     {.name = "servers", .title = "SERVERS", .field = "servers"},
+    {.name = "mqtt", .title = "MQTT", .field = "mqtt"},
+    {.name = "websocket", .title = "WEBSOCKET", .field = "websocket"},
 };
 static COLUMNS(bus, bus);
 

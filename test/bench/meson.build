@@ -10,6 +10,16 @@ executable(
 )
 
 executable(
+    'bench-calls',
+    ['bench_calls.c', '../../src/cmd/nats.c', '../../src/cmd/nats_address.c', '../../src/cmd/nats_frame.c'],
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: [kith_trust_dep, kith_store_dep, kith_base_dep, gnutls, jansson, sodium, version_dep],
+    build_by_default: false,
+)
+
+executable(
     'bench-watch',
     'bench_watch.c',
     include_directories: kith_inc,
@@ -116,5 +126,35 @@ executable(
     implicit_include_directories: false,
     c_args: test_args,
     dependencies: [kith_balance_dep, kith_base_dep],
+    build_by_default: false,
+)
+
+executable(
+    'bench-rules',
+    'bench_rules.c',
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: [kith_rules_dep, kith_base_dep],
+    build_by_default: false,
+)
+
+executable(
+    'bench-cache',
+    'bench_cache.c',
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: [kith_client_dep, threads],
+    build_by_default: false,
+)
+
+executable(
+    'bench-graph',
+    'bench_graph.c',
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: [kith_graph_dep],
     build_by_default: false,
 )

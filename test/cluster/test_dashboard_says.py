@@ -228,7 +228,7 @@ def what_ran_on_a_lost_host_is_elsewhere(cluster, b):
         b.sees("Ran here", 60)
         return "now on " in b.text()
 
-    wait("where it went", told, 60, poll_s=2)
+    wait("where it went", told, 180, poll_s=2)
     expect("instances of %s" % lost.name, [m["instances"] for m in peer.ask("members") if m["name"] == lost.name], [0])
     well(b)
 

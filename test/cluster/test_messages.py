@@ -2,6 +2,7 @@
 """The message bus: hosts with --messages run NATS, services have keys of their own, and what was acknowledged outlives a host."""
 import json
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -25,6 +26,23 @@ run: {exec: [/bin/sleep, "1000"]}
 messages: {subscribe: [orders.>]}
 files: {key.nk: {text: "${messages.key}", mode: 0644}}
 """
+
+
+ODD = """
+service: odd
+count: 2
+run: {function: [sh, -c, 'case $KITH_FUNCTION in *echo) cat;; *fail) echo "no tea" >&2; exit 3;; *slow) sleep 50;;
+  *once) if [ -s FILE ]; then cat; else echo $PPID > FILE; sleep 50; fi;; esac']}
+functions: {odd.echo: {input: {type: integer}}, odd.fail: {}, odd.slow: {}, odd.once: {idempotent: true}}
+"""
+
+CALLS = {"calls": [
+    {"id": "slow", "call": "odd.slow"},
+    {"id": "bad", "call": "odd.fail"},
+    {"id": "two", "call": "odd.echo", "with": {"$result": "one"}},
+    {"id": "one", "call": "odd.echo", "with": 1},
+    {"id": "after", "call": "odd.echo", "with": {"$result": "bad"}},
+]}
 
 
 def apply(cluster, text, *flags):
@@ -129,12 +147,71 @@ def refused(what, client, act):
     raise Failed("%s was allowed" % what)
 
 
+def topics_and_subjects_are_one(cluster):
+    """What `kith publish` says at any host is heard on the bus, and the other way round: once, and nothing comes back."""
+    first, second, third = cluster.peers
+    servers, seed, authority = bus(cluster)
+    refused = cluster.kith("messages", "join", "#", addr=first.socket, check=False)
+    expect("everything", "write a first word" in refused.stderr, True)
+    heard = os.path.join(cluster.folder, "heard")
+    with open(heard, "w", encoding="utf-8") as out:
+        listener = subprocess.Popen([cluster.program("kith"), "-a", third.socket, "-o", "json", "subscribe", "news.#"], stdout=out)
+    try:
+        with Nats(servers[1], seed, authority) as other:
+            other.subscribe("news.>")
+            other.flush()
+            first.kith("messages", "join", "news.#")
+            tried = set()
+            wait("they are joined", lambda: joined(cluster.peers, other, heard, tried), 60)
+            for n, peer in enumerate(cluster.peers):
+                peer.kith("publish", "news/eu", "topic %d" % n)
+                other.publish("news.eu", b"subject %d" % n)
+            second.kith("publish", "news.end", "end")
+            other.publish("news.end", b"end")
+            told = ["%s %d" % (way, n) for way in ("subject", "topic") for n in range(3)] + ["end"] * 2
+            wait("all heard by kith", lambda: len(payloads(heard)) >= len(told), 20)
+            expect("each once", sorted(payloads(heard)), sorted(told))
+            found = []
+            while len(found) < len(told):
+                found += tried_out([other.next()])
+            other.flush()
+            expect("and on the bus", sorted(found + tried_out(other.got)), sorted(told))
+    finally:
+        listener.terminate()
+        listener.wait(20)
+    first.kith("rm", "kith-topics")
+
+
+def joined(peers, other, heard, tried):
+    """Both ways, and from each host, which hears at its own time who listens; what was said for that is taken from the bus."""
+    for n, peer in enumerate(peers):
+        peer.kith("publish", "news.try", "try %d" % n)
+    other.publish("news.try", b"back")
+    other.flush()
+    tried.update(m.payload for m in other.got)
+    other.got.clear()
+    with open(heard, encoding="utf-8") as f:
+        return all(b"try %d" % n in tried for n in range(len(peers))) and '"back"' in f.read()
+
+
+def tried_out(messages):
+    """Without those by which it was tried: some may be late."""
+    return [m.payload.decode() for m in messages if m.subject != "news.try"]
+
+
+def payloads(heard):
+    with open(heard, encoding="utf-8") as f:
+        whole = [json.loads(line) for line in f if line.endswith("\n")]
+    return [m["payload"] for m in whole if m["topic"] != "news.try"]
+
+
 def people_use_a_queue(cluster):
     """From the shell: what nobody acknowledges is a dead letter, and comes back."""
     kith = cluster.peers[0].kith
     kith("queue", "new", "mail", "--deadline", "500ms", "--tries", "1", "--limit", "2")
     for text in ("first", "second"):
         kith("send", "mail", text, timeout=60)
+    expect("they wait for a worker", cluster.peers[0].ask("queue", "mail")["dead"], 0)
     refused = cluster.kith("send", "mail", "third", addr=cluster.peers[0].socket, check=False)
     expect("a full queue refuses", (refused.returncode, "maximum messages exceeded" in refused.stderr), (1, True))
     expect("looking takes nothing", kith("receive", "mail"), "first\nsecond\n")
@@ -144,7 +221,7 @@ def people_use_a_queue(cluster):
         worker.publish("$JS.API.CONSUMER.MSG.NEXT.mail.workers", b'{"batch": 9}', worker.inbox + ".work")
         expect("a worker has it", worker.next().payload, b"second")
         wait("a dead letter", lambda: cluster.peers[0].ask("queue", "mail")["dead"] == 1, 60)
-    expect("its queue has it no more", kith("receive", "mail"), "")
+    wait("its queue has it no more", lambda: kith("receive", "mail") == "", 30)
     dead = json.loads(kith("receive", "DEAD", "-o", "json"))
     expect("why", (dead["subject"], dead["headers"]["Dead-Reason"]), ("dead.mail.workers.mail", "not acknowledged in 1 tries"))
     kith("queue", "retry", "mail")
@@ -168,6 +245,84 @@ def some_come_first_and_some_later(cluster):
     refused = cluster.kith("send", "nobody", "x", "--after", "1h", addr=peer.socket, check=False)
     expect("nobody would take it", "no queue or stream takes nobody" in refused.stderr, True)
     peer.kith("queue", "rm", "jobs")
+
+
+RULES = """
+rule: sums
+from: numbers.>
+where: n % 2 == 0
+set: {half: n / 2}
+to: even.{word}
+---
+rule: lonely
+from: numbers.>
+key: word
+pattern: {first: n == 7, without: n == 6, within: 100ms}
+idle: 1s
+to: even.none
+---
+rule: totals
+from: numbers.>
+key: word
+state:
+  n: default(state.n, 0) + 1
+  sum: default(state.sum, 0) + n
+bucket: totals
+---
+rule: more
+from: numbers.>
+where: n == 399
+do: [scale, till, "2"]
+"""
+
+
+def rules_follow_streams(cluster):
+    """They are tried on what there is, then run; and each result comes once, though who runs them is killed meanwhile."""
+    peer = cluster.peers[0]
+    path = os.path.join(cluster.folder, "rules.yaml")
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(RULES)
+    peer.kith("stream", "new", "NUMBERS", "numbers.>")
+    peer.kith("stream", "new", "EVEN", "even.>")
+    servers, seed, authority = bus(cluster)
+    with Nats(servers[0], seed, authority) as client:
+        count(client, range(100))
+        found = peer.kith("rule", "test", path, "--since", "1h", timeout=60).splitlines()
+        expect("tried", (len(found) >= 50, found[1]), (True, 'even.a {"n": 2, "word": "a", "half": 1}'))
+        peer.kith("rule", "apply", path, "--since", "1h", timeout=60)
+        wait("the first results", lambda: results(client) >= 50, 60)
+        count(client, range(100, 200))
+        os.kill(peer.ask("instances", "kith-rules")[0]["pid"], signal.SIGKILL)
+        count(client, range(200, 400))
+        wait("all results", lambda: results(client) >= 201, 60)
+    lines = peer.kith("receive", "EVEN", timeout=60).splitlines()
+    expect("each once", sorted(json.loads(line).get("half", -1) for line in lines), [-1, *range(200)])
+    wait("a state of all messages", lambda: json.loads(peer.kith("receive", "KV_totals", timeout=60)) == {"n": 400, "sum": 79800}, 60)
+    wait("it scales", lambda: [s["count"] for s in peer.ask("services") if s["name"] == "till"] == [2], 60)
+    for rule in ("sums", "lonely", "totals", "more"):
+        peer.kith("rule", "rm", rule)
+    expect("none is left", peer.ask("rule", "list"), [])
+    wait("nor their services", lambda: not {"kith-rules", "kith-do"} & {s["name"] for s in peer.ask("services")}, 30)
+
+
+def count(client, numbers):
+    """Each is kept once. While servers learn of a new service's key they may refuse some, which are sent again."""
+    left = set(numbers)
+    wait("all are kept", lambda: left.difference_update(kept_of(client, sorted(left))) or not left, 30)
+
+
+def kept_of(client, numbers):
+    for n in numbers:
+        client.publish("numbers.all", b'{"n": %d, "word": "a"}' % n, "%s.%d" % (client.inbox, n))
+    answers = [client.next() for _ in numbers]
+    return [int(a.subject.rsplit(".", 1)[1]) for a in answers if b'"seq"' in a.payload]
+
+
+def results(client):
+    try:
+        return client.stream("STREAM.INFO.EVEN")["state"]["messages"]
+    except ValueError:  # nobody answers while they learn
+        return 0
 
 
 def places(found, text):
@@ -195,6 +350,50 @@ def they_die(cluster, letters):
         expect("each once", sorted(text for text in found if text in letters), sorted(letters))
         wait("its queue is empty", lambda: not worker.stream("STREAM.INFO.rotten")["state"]["messages"], 30)
     peer.kith("queue", "rm", "rotten")
+
+
+def call(cluster, *words, timeout="20s"):
+    """What came of it: the result, or why there is none."""
+    done = cluster.kith("call", *words, "--timeout", timeout, addr=cluster.peers[0].socket, check=False)
+    return done.stdout.strip() or done.stderr.strip()
+
+
+def calling(cluster, *words):
+    return subprocess.Popen([cluster.program("kith"), "-a", cluster.peers[0].socket, "call", *words], stdout=subprocess.PIPE,
+                            env={**os.environ, "KITH_DIR": cluster.operator})
+
+
+def functions_are_called(cluster):
+    """Of programs, and of any client of NATS. What goes wrong is said at once, and holds up nothing else."""
+    taken = os.path.join(cluster.folder, "taken")
+    os.chmod(cluster.folder, 0o711)  # services have users of their own
+    with open(taken, "w", encoding="utf-8"):
+        os.chmod(taken, 0o666)
+    apply(cluster, ODD.replace("FILE", taken))
+    wait("an answer", lambda: call(cluster, "odd.echo", "7") == "7", 30)
+    expect("it failed", call(cluster, "odd.fail"), "kith: odd.fail: no tea")
+    expect("it is wrong", call(cluster, "odd.echo", "true"), 'kith: odd.echo: true does not fit "type": "integer"')
+    path = os.path.join(cluster.folder, "calls.json")
+    with open(path, "w", encoding="utf-8") as f:
+        json.dump(CALLS, f)
+    expect("several", json.loads(call(cluster, "many", path, timeout="2s")), {
+        "results": {"two": 1}, "failed": {"slow": "no answer in time", "bad": "no tea"}, "skipped": {"after": "bad failed"}})
+    servers, seed, authority = bus(cluster)
+    with Nats(servers[-1], seed, authority) as worker:
+        worker.subscribe("other.double")
+        worker.flush()
+        with calling(cluster, "other.double", "2") as caller:
+            worker.publish(worker.next().reply, b"4")
+            worker.flush()
+            expect("by another client", caller.communicate(timeout=30)[0], b"4\n")
+    with calling(cluster, "odd.once", "5") as caller:  # who works on it is lost: another one does
+        wait("somebody has it", lambda: os.path.getsize(taken), 20)
+        with open(taken, encoding="utf-8") as f:
+            os.kill(int(f.read()), signal.SIGKILL)
+        expect("by another instance", caller.communicate(timeout=30)[0], b"5\n")
+    cluster.peers[0].kith("stop", "odd")
+    wait("nobody is there", lambda: "nobody answers it now" in call(cluster, "odd.echo", "7", timeout="2s"), 30)
+    cluster.peers[0].kith("rm", "odd")
 
 
 class Follower:
@@ -260,8 +459,8 @@ def main():
     with Cluster(3, net=NET) as cluster:
         cluster.start("--messages")
         cluster.wait_alive(60)
-        steps = (it_starts_by_itself, services_have_rights, people_use_a_queue, some_come_first_and_some_later, many_die_at_once,
-                 a_host_dies)
+        steps = (it_starts_by_itself, services_have_rights, topics_and_subjects_are_one, people_use_a_queue,
+                 some_come_first_and_some_later, rules_follow_streams, many_die_at_once, functions_are_called, a_host_dies)
         result = story(*on(cluster, *steps))
         cluster.peers[0].kith("stop", "--all", timeout=90)
         return result

@@ -30,48 +30,100 @@ static struct bytes problem(const struct context *c, const struct service *s, ui
         "no host carries it: write `messages: on` into kithd.yaml of one host or of three");
 }
 
-static uint32_t list_servers(const struct context *c, const struct service *s, struct bytes *ret,
-                             struct arena *mem)
+static const struct bound_port *port_named(const struct instance_row *says, const char *name)
+{
+    for (uint32_t k = 0; k < says->ports_n; k++) {
+        if (bytes_equal_str(says->ports[k].name, name))
+            return &says->ports[k];
+    }
+    return NULL;
+}
+
+/* Where healthy servers listen at this port; `before` stands before each address. */
+static uint32_t list_servers(const struct context *c, const struct service *s, const char *port,
+                             const char *before, struct bytes *ret, struct arena *mem)
 {
     struct buf text = {0};
     struct instance *i;
     uint32_t n = 0;
 
+    if (!s)
+        return 0;
     INSTANCES_FOREACH (i, service_instances(s)) {
         const struct instance_row *says = instance_says(i, mem);
+        const struct bound_port *at = port_named(says, port);
 
-        if (n == BUS_SERVERS_MAX_ITEMS || !instance_serves(&c->catalog, i) || !says->ports_n)
+        if (n == BUS_SERVERS_MAX_ITEMS || !instance_serves(&c->catalog, i) || !at)
             continue;
         buf_reset(&text);
-        buf_str(&text, "tls://");
-        hostport_print(&text, says->addr, says->ports[0].port);
+        buf_str(&text, before);
+        hostport_print(&text, says->addr, at->port);
         ret[n++] = arena_bytes(mem, buf_bytes(&text));
     }
     buf_deinit(&text);
     return n;
 }
 
-void bus_answer(const struct context *c, struct turn *t, const struct incoming *in)
+/* Whether it has a key at all. */
+static bool is_user(const struct context *c, struct bytes service)
+{
+    const struct service *s = catalog_find(&c->catalog, service);
+    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+    return spec && spec->bus.uses;
+}
+
+static void answer(const struct context *c, struct turn *t, const struct incoming *in,
+                   struct bytes user)
 {
     const struct service *s = catalog_find(&c->catalog, bytes_str(BUS_SERVICE));
-    struct bytes servers[BUS_SERVERS_MAX_ITEMS];
+    struct bytes servers[BUS_SERVERS_MAX_ITEMS], mqtt[BUS_MQTT_MAX_ITEMS],
+        websocket[BUS_WEBSOCKET_MAX_ITEMS];
     struct arena mem = {0};
-    struct buf out = {0}, key = {0}, authority = {0};
-    uint32_t n = s ? list_servers(c, s, servers, &mem) : 0;
+    struct buf out = {0}, key = {0}, password = {0}, authority = {0};
+    struct bus says = {.servers = servers,
+                       .servers_n = list_servers(c, s, "client", "tls://", servers, &mem),
+                       .mqtt = mqtt,
+                       .mqtt_n = list_servers(c, s, BUS_MQTT, "", mqtt, &mem),
+                       .websocket = websocket,
+                       .websocket_n = list_servers(c, s, BUS_WEBSOCKET, "wss://", websocket, &mem),
+                       .user = user};
 
     if (!key32_is_zero(&c->bus)) {
-        bus_keys_seed(&key, &c->bus, bytes_str(BUS_OPERATOR));
+        bus_keys_seed(&key, &c->bus, user);
+        bus_keys_password(&password, &c->bus, user);
         bus_keys_authority(&authority, &c->bus);
     }
-    bus_encode(&out, &(struct bus){.servers = servers,
-                                   .servers_n = n,
-                                   .problem = problem(c, s, n),
-                                   .key = buf_bytes(&key),
-                                   .authority = buf_bytes(&authority)});
+    says.problem = problem(c, s, says.servers_n);
+    says.key = buf_bytes(&key);
+    says.password = buf_bytes(&password);
+    says.authority = buf_bytes(&authority);
+    bus_encode(&out, &says);
     reply_send(t, in, WIRE_BUS, &out);
     keys_wipe(key.data, key.len);
+    keys_wipe(password.data, password.len);
     buf_deinit(&key);
+    buf_deinit(&password);
     buf_deinit(&authority);
     buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+void bus_answer(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_bus request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_bus_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else if (!request.service.len)
+        answer(c, t, in, bytes_str(BUS_OPERATOR));
+    else if (is_user(c, request.service))
+        answer(c, t, in, request.service);
+    else
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "no service " BYTES_FMT " has `messages:` in its file, so it has no key",
+                  BYTES_ARG(request.service));
     arena_deinit(&mem);
 }

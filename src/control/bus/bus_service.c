@@ -35,6 +35,16 @@
     "\"nats-route://${slot.2.route}\"]\n"                                                          \
     "}\n"
 
+/* What is closed until a host asks for it. */
+#define DOOR(name)                                                                                 \
+    name                                                                                           \
+        " {\n"                                                                                     \
+        "  host: \"${addr}\"\n"                                                                    \
+        "  port: ${port." name "}\n"                                                               \
+        "  tls {cert_file: \"server.pem\", key_file: \"server.pem\", ca_file: \"authority.pem\", " \
+        "timeout: 10}\n"                                                                           \
+        "}\n"
+
 /* Where the file system cannot write through, it says so in the instance's log and goes on. What a server on its own
  * says of dead letters need not be written through: after a power cut it says the same again. */
 #define PREPARE                                                                                    \
@@ -54,8 +64,16 @@ static const struct bytes prepare_alone[] = {TEXT("sh"), TEXT("-c"),      TEXT(P
                                              TEXT("sh"), TEXT("${data}"), TEXT(ALONE)};
 static const struct bytes prepare_together[] = {TEXT("sh"), TEXT("-c"),      TEXT(PREPARE),
                                                 TEXT("sh"), TEXT("${data}"), TEXT(TOGETHER)};
+#define PORTS                                                                                      \
+    {.name = TEXT("client"), .port = 4222}, {.name = TEXT("route")},                               \
+    {                                                                                              \
+        .name = TEXT("http")                                                                       \
+    }
 static const struct port_spec ports[] = {
-    {.name = TEXT("client"), .port = 4222}, {.name = TEXT("route")}, {.name = TEXT("http")}};
+    PORTS, {.name = TEXT(BUS_MQTT), .port = 8883}, {.name = TEXT(BUS_WEBSOCKET), .port = 8443}};
+static const struct port_spec ports_websocket[] = {PORTS,
+                                                   {.name = TEXT(BUS_WEBSOCKET), .port = 8443}};
+#define PORTS_CLOSED 3u
 static const struct pair require[] = {{.key = TEXT(BUS_TAG), .value = TEXT("on")}};
 static const uint32_t backoff_ms[] = {1000, 2000, 5000};
 
@@ -70,22 +88,56 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
         .path = TEXT("authority.pem"), .text = TEXT("${messages.authority}")                       \
     }
 
-static const struct file_spec alone[] = {{.path = TEXT("nats.conf"), .text = TEXT(CONF(ALONE))},
-                                         REST};
-static const struct file_spec together[] = {
-    {.path = TEXT("nats.conf"), .text = TEXT(CONF(TOGETHER) CLUSTER)}, REST};
+#define FILES_N 4
+#define FILES(conf)                                                                                \
+    {                                                                                              \
+        {.path = TEXT("nats.conf"), .text = TEXT(conf)}, REST                                      \
+    }
+#define BY_DOORS(conf)                                                                             \
+    {                                                                                              \
+        FILES(conf), FILES(conf DOOR(BUS_MQTT)), FILES(conf DOOR(BUS_WEBSOCKET)),                  \
+            FILES(conf DOOR(BUS_MQTT) DOOR(BUS_WEBSOCKET))                                         \
+    }
+static const struct file_spec alone[][FILES_N] = BY_DOORS(CONF(ALONE)),
+                              together[][FILES_N] = BY_DOORS(CONF(TOGETHER) CLUSTER);
 
 #define COUNT(items) (sizeof(items) / sizeof(*(items)))
 
-void bus_service_fill(struct service_spec *ret, uint32_t servers)
+unsigned bus_door_named(struct bytes name)
+{
+    return bytes_equal_str(name, BUS_MQTT)        ? BUS_DOOR_MQTT
+           : bytes_equal_str(name, BUS_WEBSOCKET) ? BUS_DOOR_WEBSOCKET
+                                                  : 0;
+}
+
+unsigned bus_doors_read(struct bytes tag)
+{
+    unsigned ret = 0;
+    size_t from = 0;
+
+    for (size_t k = 0; k <= tag.len; k++) {
+        if (k < tag.len && tag.data[k] != ',')
+            continue;
+        ret |= bus_door_named(bytes_of(tag.data + from, k - from));
+        from = k + 1;
+    }
+    return ret;
+}
+
+static void open_ports(struct service_spec *ret, unsigned doors)
+{
+    ret->ports = doors == BUS_DOOR_WEBSOCKET ? ports_websocket : ports;
+    ret->ports_n =
+        PORTS_CLOSED + (doors & BUS_DOOR_MQTT ? 1 : 0) + (doors & BUS_DOOR_WEBSOCKET ? 1 : 0);
+}
+
+void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors)
 {
     *ret = (struct service_spec){
         .name = bytes_str(BUS_SERVICE),
         .count = servers,
         .argv = argv,
         .argv_n = COUNT(argv),
-        .ports = ports,
-        .ports_n = COUNT(ports),
         .check = {.kind = CHECK_KIND_HTTP,
                   .path = bytes_str("/healthz?js-enabled-only=true"),
                   .port = bytes_str("http"),
@@ -98,10 +150,11 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers)
         .before_start = {.argv = servers > 1 ? prepare_together : prepare_alone,
                          .argv_n = COUNT(prepare_alone)},
         .data = DATA_KIND_STATE,
-        .files = servers > 1 ? together : alone,
-        .files_n = COUNT(alone),
+        .files = servers > 1 ? together[doors] : alone[doors],
+        .files_n = FILES_N,
         .require = require,
         .require_n = COUNT(require),
         .apart = true,
     };
+    open_ports(ret, doors);
 }

@@ -14,7 +14,16 @@
 
 #define BUS_ADVISORIES "KITH-ADVISORIES" /* the stream of what servers say of dead letters */
 
+/* Ways in besides NATS's own, which are open only where hosts ask for them, by the tag BUS_DOORS_TAG. */
+#define BUS_DOOR_MQTT      1u
+#define BUS_DOOR_WEBSOCKET 2u
+#define BUS_DOORS          3u               /* all of them */
+#define BUS_DOORS_TAG      "messages-doors" /* mqtt, websocket, or both with a comma between */
+
+unsigned bus_door_named(struct bytes name); /* 0: there is none of this name */
+unsigned bus_doors_read(struct bytes tag);  /* what it does not know is passed over */
+
 /* Points to what is static. */
-void bus_service_fill(struct service_spec *ret, uint32_t servers);
+void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors);
 
 #endif

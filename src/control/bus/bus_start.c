@@ -1,6 +1,7 @@
 #include "control/bus/bus_start.h"
 
 #include "control/bus/bus_service.h"
+#include "control/catalog/alike.h"
 #include "control/catalog/bus.h"
 #include "control/commands/command.h"
 #include "control/control_internal.h"
@@ -30,13 +31,39 @@ static uint32_t count_hosts(const struct context *c)
     return n;
 }
 
-static void apply(struct control *c, struct turn *t, uint32_t servers)
+/* What any of them asks for, also while it is down: nothing is to close with it. */
+static unsigned find_doors(const struct context *c)
+{
+    const struct members *all = c->catalog.members;
+    unsigned ret = 0;
+
+    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+        if (m->state != MEMBER_STATE_LEFT && m->row && carries(m))
+            ret |= bus_doors_read(tags_value(m, bytes_str(BUS_DOORS_TAG)));
+    }
+    return ret;
+}
+
+/* The servers run as Kith has them run, but with other ways in. */
+static bool has_other_doors(const struct service_spec *is, unsigned doors)
+{
+    for (unsigned other = 0; is && other <= BUS_DOORS; other++) {
+        struct service_spec spec;
+
+        bus_service_fill(&spec, is->count, other);
+        if (other != doors && spec_same_process(is, &spec))
+            return true;
+    }
+    return false;
+}
+
+static void apply(struct control *c, struct turn *t, uint32_t servers, unsigned doors)
 {
     struct service_spec spec;
     struct buf payload = {0};
     struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
 
-    bus_service_fill(&spec, servers);
+    bus_service_fill(&spec, servers, doors);
     apply_encode(&payload, &(struct apply){.specs = &spec, .specs_n = 1});
     in.payload = buf_bytes(&payload);
     command_apply(c, t, &in);
@@ -48,13 +75,20 @@ void bus_start_look(struct bus_start *b, struct control *c, struct turn *t)
     const struct context *x = &c->context;
     uint32_t hosts = x->leaving || x->halting ? 0 : count_hosts(x);
 
-    if (hosts != b->hosts) {
+    unsigned doors = hosts ? find_doors(x) : 0;
+
+    if (hosts != b->hosts || doors != b->doors) {
         b->hosts = hosts;
+        b->doors = doors;
         b->since_us = t->now_us;
     }
-    if (!hosts || t->now_us - b->since_us < BUS_SETTLE ||
-        catalog_find(&x->catalog, bytes_str(BUS_SERVICE)))
+    if (!hosts || t->now_us - b->since_us < BUS_SETTLE)
+        return;
+    const struct service *s = catalog_find(&x->catalog, bytes_str(BUS_SERVICE));
+    const struct service_spec *is = s ? service_spec(&x->catalog, s) : NULL;
+
+    if (s && !has_other_doors(is, doors))
         return;
     b->since_us = t->now_us; /* whatever comes of it */
-    apply(c, t, hosts >= BUS_SERVERS ? BUS_SERVERS : 1);
+    apply(c, t, is ? is->count : hosts >= BUS_SERVERS ? BUS_SERVERS : 1, doors);
 }

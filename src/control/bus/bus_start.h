@@ -3,7 +3,8 @@
 /*
  * Hosts with `messages: on` carry the message bus together: the first of them by its id applies the service
  * (bus_service.h) once their number has not changed for a while, with three servers where there are three hosts, else
- * with one. A service of this name that is there already is let be, whoever wrote it.
+ * with one. A service of this name that is there already is let be, whoever wrote it, but for the ways in that hosts
+ * ask for: these are opened and closed as long as nobody has changed what the servers are told.
  */
 #include "state/turn.h"
 
@@ -13,6 +14,7 @@ struct control;
 
 struct bus_start { /* a zeroed one is valid */
     uint32_t hosts;
+    unsigned doors;
     kith_time since_us;
 };
 

@@ -1,5 +1,6 @@
 #include "control/catalog/bus.h"
 
+#include "control/catalog/function_text.h"
 #include "control/catalog/values.h"
 #include "trust/bus_keys.h"
 
@@ -22,8 +23,10 @@ bool bus_value_known(const struct service_spec *spec, struct bytes what)
 {
     if (bytes_equal_str(what, "accounts") || bytes_equal_str(what, "certificate"))
         return bytes_equal_str(spec->name, BUS_SERVICE);
+    if (bytes_equal_str(what, "functions"))
+        return spec->functions_n > 0;
     return bytes_equal_str(what, "authority") ||
-           (bytes_equal_str(what, "key") &&
+           ((bytes_equal_str(what, "key") || bytes_equal_str(what, "password")) &&
             (spec->bus.uses || bytes_equal_str(spec->name, BUS_SERVICE)));
 }
 
@@ -55,7 +58,19 @@ static void add_stream(struct list *l, const char *subject, struct bytes stream)
     buf_deinit(&before);
 }
 
-static void print_rights(struct buf *out, const struct service_spec *spec)
+/* MQTT's topic orders/# is for NATS orders.>, and orders itself; what it acknowledges comes by a subject of its own. */
+static void add_mqtt(struct list *l, const struct bus_spec *bus)
+{
+    for (uint32_t k = 0; k < bus->subscribe_n; k++) {
+        struct bytes subject = bus->subscribe[k];
+
+        if (subject.len > 2 && subject.data[subject.len - 1] == '>')
+            add(l, "", bytes_of(subject.data, subject.len - 2), "");
+    }
+    add(l, "", bytes_str("$MQTT.sub.>"), "");
+}
+
+static void print_rights(struct buf *out, const struct service_spec *spec, bool mqtt)
 {
     const struct bus_spec *bus = &spec->bus;
     struct list l = {out, false};
@@ -65,6 +80,8 @@ static void print_rights(struct buf *out, const struct service_spec *spec)
         add(&l, "", bus->publish[k], "");
         add(&l, "later.", bus->publish[k], ""); /* the same after a while */
     }
+    if (spec->functions_n) /* that it still works on a call */
+        add(&l, "", bytes_str(BUS_ALIVE ">"), "");
     if (bus->streams_n)
         add(&l, "", bytes_str("$JS.API.INFO"), "");
     for (uint32_t k = 0; k < bus->streams_n; k++) {
@@ -76,6 +93,12 @@ static void print_rights(struct buf *out, const struct service_spec *spec)
     l.begun = false;
     for (uint32_t k = 0; k < bus->subscribe_n; k++)
         add(&l, "", bus->subscribe[k], "");
+    if (mqtt)
+        add_mqtt(&l, bus);
+    for (uint32_t k = 0; k < spec->functions_n; k++)
+        add(&l, "", spec->functions[k].name, "");
+    if (spec->functions_n) /* where NATS's micro services are asked what they are */
+        add(&l, "", bytes_str("$SRV.>"), "");
     add(&l, "_INBOX.", spec->name, ".>");
     buf_str(out, "], allow_responses: true}");
 }
@@ -90,30 +113,80 @@ static void print_user(struct buf *out, const struct key32 *bus, struct bytes na
         buf_append(out, name.data, name.len);
 }
 
+/* The same user once more: MQTT's clients cannot sign, and their password is good for nothing else. */
+static void print_mqtt_user(struct buf *out, const struct key32 *bus, struct bytes name)
+{
+    buf_printf(out,
+               "    {user: \"" BYTES_FMT "\", allowed_connection_types: [\"MQTT\"], password: \"",
+               BYTES_ARG(name));
+    if (bus)
+        bus_keys_password(out, bus, name);
+    buf_byte(out, '"');
+}
+
+static bool speaks_mqtt(const struct catalog *c)
+{
+    const struct service *s = catalog_find(c, bytes_str(BUS_SERVICE));
+    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+
+    for (uint32_t k = 0; spec && k < spec->ports_n; k++) {
+        if (bytes_equal_str(spec->ports[k].name, BUS_MQTT))
+            return true;
+    }
+    return false;
+}
+
+static void print_service(struct buf *out, const struct key32 *bus, const struct service_spec *spec,
+                          bool mqtt)
+{
+    bool all =
+        bytes_equal_str(spec->name, BUS_HELPER) || bytes_equal_str(spec->name, BUS_RULE_HELPER);
+
+    print_user(out, bus, spec->name);
+    if (!all)
+        print_rights(out, spec, /* mqtt= */ false);
+    buf_str(out, "}\n");
+    if (!mqtt || all)
+        return;
+    print_mqtt_user(out, bus, spec->name);
+    print_rights(out, spec, /* mqtt= */ true);
+    buf_str(out, "}\n");
+}
+
 static void print_accounts(struct buf *out, const struct catalog *c, const struct key32 *bus)
 {
     const struct service *s;
+    bool mqtt = speaks_mqtt(c);
 
     buf_str(out, "accounts {\n  SYS: {users: [\n");
     print_user(out, bus, bytes_str(SYSTEM));
     buf_str(out, "}\n  ]}\n  APP: {jetstream: enabled, users: [\n");
     print_user(out, bus, bytes_str(BUS_OPERATOR));
     buf_str(out, "}\n");
+    if (mqtt) {
+        print_mqtt_user(out, bus, bytes_str(BUS_OPERATOR));
+        buf_str(out, "}\n");
+    }
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec = service_spec(c, s);
 
-        if (!spec || !spec->bus.uses || s->row.desired == DESIRED_REMOVED)
-            continue;
-        print_user(out, bus, spec->name);
-        if (!bytes_equal_str(spec->name, BUS_HELPER))
-            print_rights(out, spec);
-        buf_str(out, "}\n");
+        if (spec && spec->bus.uses && s->row.desired != DESIRED_REMOVED)
+            print_service(out, bus, spec, mqtt);
     }
     buf_str(out, "  ]}\n}\nsystem_account: SYS\n");
 }
 
 /* ---- all ---- */
+
+static void print_functions(struct buf *out, const struct values *v)
+{
+    const struct service *s = catalog_find(v->catalog, v->service);
+    const struct service_spec *spec = s ? service_spec(v->catalog, s) : NULL;
+
+    if (spec)
+        function_text_print(out, spec);
+}
 
 void bus_value_print(struct buf *out, const struct values *v, struct bytes what)
 {
@@ -127,6 +200,10 @@ void bus_value_print(struct buf *out, const struct values *v, struct bytes what)
         bus_keys_authority(out, v->bus);
     else if (bytes_equal_str(what, "key"))
         bus_keys_seed(out, v->bus, v->service);
+    else if (bytes_equal_str(what, "password"))
+        bus_keys_password(out, v->bus, v->service);
+    else if (bytes_equal_str(what, "functions"))
+        print_functions(out, v);
 }
 
 void bus_values_changing(struct buf *out, const struct catalog *c, struct bytes what)

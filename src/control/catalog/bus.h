@@ -7,6 +7,8 @@
  *   certificate  with its secret key, of the server at this instance's address
  *   authority    by which a client knows the servers
  *   key          of the service itself, an nkey's seed
+ *   password     the same for MQTT, where the service's name is the user
+ *   functions    that it answers, as JSON
  *
  * The first two are for the service BUS_SERVICE alone. What a service may publish and subscribe is what its file says;
  * answers to its own requests come to _INBOX.SERVICE.>, and to what others ask it, it may answer.
@@ -14,9 +16,13 @@
 #include "control/catalog/catalog.h"
 #include "trust/keys.h"
 
-#define BUS_SERVICE  "kith-nats"
-#define BUS_HELPER   "kith-bus"  /* the service that moves dead letters, and may do everything */
-#define BUS_OPERATOR "$operator" /* a user that may do everything; no service is called so */
+#define BUS_ALIVE       "kith.alive." /* subjects at which callers hear that somebody works for them */
+#define BUS_SERVICE     "kith-nats"
+#define BUS_HELPER      "kith-bus" /* the service that moves dead letters, and may do everything */
+#define BUS_RULE_HELPER "kith-rules" /* the one that runs rules about messages, likewise */
+#define BUS_MQTT        "mqtt" /* ports of BUS_SERVICE, which has them only where they were asked for */
+#define BUS_WEBSOCKET   "websocket"
+#define BUS_OPERATOR    "$operator" /* a user that may do everything; no service is called so */
 
 struct values;
 

@@ -79,7 +79,8 @@ static struct bytes runs_in(const struct turn *t, const struct service *s, struc
 
 static void fill_service(const struct endpoint_set *ep, const struct place *place,
                          const struct context *c, const struct turn *t, const struct service *s,
-                         bool whole, struct service_info *info, struct tally *tally)
+                         const struct get_services *asked, struct service_info *info,
+                         struct tally *tally)
 {
     struct arena *mem = tally->mem;
 
@@ -92,7 +93,7 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         .healthy = service_healthy(&c->catalog, s),
         .desired = s->row.desired,
         .spec_id = s->row.spec,
-        .spec = whole ? service_spec(&c->catalog, s) : NULL,
+        .spec = asked->service.len ? service_spec(&c->catalog, s) : NULL,
         .problem = explain_problem(place, c, s, tally),
         .registered = count_registered(ep, c, s->row.name),
         .runs_in = runs_in(t, s, mem),
@@ -100,6 +101,10 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
     info->promises = spec && (spec->sla.available_ppm || spec->sla.latency_p95_ms);
+    if (spec && asked->functions) {
+        info->functions = spec->functions;
+        info->functions_n = spec->functions_n;
+    }
     if (service_every_host(s))
         info->count = service_wanted(&c->catalog, s);
     if (place_coordinator(&c->catalog, &s->id, &info->coordinator))
@@ -134,9 +139,10 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
     {
         const struct service *s = catalog_find(&c->catalog, content_key(n));
 
-        if (s && (!request.service.len || bytes_equal(content_key(n), request.service)))
-            fill_service(ep, place, c, t, s, request.service.len != 0, &items[answer.services_n++],
-                         &tally);
+        if (!s || (request.service.len && !bytes_equal(content_key(n), request.service)))
+            continue;
+        fill_service(ep, place, c, t, s, &request, &items[answer.services_n], &tally);
+        answer.services_n++;
     }
     if (request.service.len && answer.services_n)
         items[0].mesh = mesh_told_of(mesh, c, items[0].spec, &mem);

@@ -17,6 +17,7 @@ struct listener {
     struct bytes texts[LISTENER_PATTERNS];
     struct pattern patterns[LISTENER_PATTERNS];
     uint32_t patterns_n;
+    bool for_bus; /* what came from the message bus is not sent back */
     kith_time until_us, lease_us;
     struct letter *head, **end;
     uint32_t waiting;
@@ -164,6 +165,7 @@ enum listeners_result listeners_subscribe(struct listeners *l, struct turn *t,
     if (!r)
         return LISTENERS_FULL;
     set_patterns(l, r, s);
+    r->for_bus = s->for_bus;
     r->route = in->route;
     if (r->correlation == 0)
         r->correlation = in->envelope->correlation;
@@ -226,7 +228,7 @@ uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
     struct listener *r;
     uint32_t n = 0;
     TREE_FOREACH (r, listener_tree, &l->tree) {
-        if (wants(r, topic)) {
+        if (wants(r, topic) && !(r->for_bus && message->bus)) {
             queue(l, r, message);
             n++;
         }

@@ -28,6 +28,7 @@ static void subscribe_asked(struct listeners *l, struct turn *t, const struct in
         break;
     case LISTENERS_DONE:
         answer.subscription = subscribe.subscription;
+        answer.for_bus = subscribe.for_bus;
         subscribed_encode(&payload, &answer);
         turn_reply(t, in, WIRE_SUBSCRIBED, buf_bytes(&payload), /* wait= */ 0);
         break;

@@ -200,6 +200,7 @@ static void deliver(struct topics *tp, struct turn *t, const struct passing *p)
         .priority = m->priority,
         .stamp_ms = m->stamp_us / KITH_MS,
         .latency_us = latency_us > 0 ? (uint64_t)latency_us : 0,
+        .bus = m->bus,
     };
     uint32_t n = listeners_offer(tp->listeners, &p->topic, &delivery);
     keep_for_itself(tp, p);
@@ -271,6 +272,7 @@ struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struc
                                     .boot = tp->core->boot,
                                     .topic = publish->topic,
                                     .priority = publish->priority,
+                                    .bus = publish->bus,
                                     .stamp_us = t->wall_us}};
     if (topic_split(&p.topic, publish->topic) != 0)
         return sent;

@@ -20,10 +20,28 @@ static void test_what_a_subject_is(void **state)
     assert_false(subject_is_stream(bytes_str("*")));
 }
 
+static void test_topics_have_subjects(void **state)
+{
+    static const char *const good[][2] = {
+        {"deploy", "deploy"}, {"deploy/eu.#", "deploy.eu.>"}, {"a.*/c", "a.*.c"}};
+    static const char *const bad[] = {"#", "*.a", "a.#.b", "a b", "a.#@eu", "a.x#", "a..b", ""};
+    struct buf out = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(good) / sizeof(*good); i++) {
+        assert_true(subject_of_pattern(&out, bytes_str(good[i][0])));
+        assert_string_equal(buf_cstr(&out), good[i][1]);
+    }
+    for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
+        assert_false(subject_of_pattern(&out, bytes_str(bad[i])));
+    buf_deinit(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_what_a_subject_is),
+        cmocka_unit_test(test_topics_have_subjects),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

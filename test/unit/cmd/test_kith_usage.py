@@ -52,9 +52,11 @@ def help_texts():
     status, text, _ = kith("--help")
     expect("--help", 0, "Exit status", (status, text, ""))
     expect("--version", 0, "kith ", kith("--version"))
-    verbs = re.findall(r"^  ([a-z]+(?: (?:init|place|new|service|session|compose))?) ", text, re.M)
+    verbs = re.findall(r"^  ([a-z]+(?: (?:init|place|new|service|session|compose|apply))?) ", text, re.M)
     if len(verbs) < 20:
         FAILURES.append(f"--help lists only {verbs}")
+    for half in ("rule", "cluster", "key"):
+        expect(f"{half} -h", 0, f"kith {half} ...", kith(half, "-h"))
     for verb in verbs:
         expect(f"{verb} -h", 0, f"kith {verb}", kith(*verb.split(), "-h"))
         expect(f"help {verb}", 0, f"kith {verb}", kith("help", *verb.split()))

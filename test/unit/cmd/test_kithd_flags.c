@@ -355,6 +355,15 @@ static void the_file_says_what_no_flag_says(void **state)
     assert_int_equal(l.flags.stream_rate, 10 << 20);
     done(&l);
 
+    write_file(path, "messages: [mqtt, websocket]\n");
+    READ(&l, "--config", path);
+    assert_int_equal(l.flags.tags_n, 2);
+    assert_true(bytes_equal_str(l.flags.tags[1].key, "messages-doors"));
+    assert_true(bytes_equal_str(l.flags.tags[1].value, "mqtt,websocket"));
+    done(&l);
+    write_file(path, "messages: [amqp]\n");
+    READ(&l, "--config", path);
+    refused(&l, "there is no amqp; write [mqtt, websocket]");
     write_file(path, "data: /d\nbnid: 10.0.0.1\n");
     READ(&l, "--config", path);
     refused(&l, ":2:");

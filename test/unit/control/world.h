@@ -33,8 +33,8 @@ struct process {
     char env
         [256]; /* KEY=value;KEY=value; With MODE=sick its checks fail, with MODE=crash it ends at once */
     char at[24]; /* the only address that it listens at: its variable AT; empty: everywhere */
-    struct bound_port ports[4];
-    char port_names[4][16];
+    struct bound_port ports[8];
+    char port_names[8][16];
     uint32_t ports_n;
     bool sick; /* this very one */
     struct process *next;
@@ -60,6 +60,7 @@ struct node {
     bool still;          /* its registry's disk takes no writes: nobody hears of what it decides */
     kith_time slept_us;  /* it was suspended for so long: no timer counted that */
     bool carries;        /* the message bus: kithd --messages */
+    const char *doors;   /* into that, which it asks for; NULL: none */
     bool cut_from[WORLD_NODES_MAX];
     struct resources capacity, claims; /* read when it starts */
     struct state *state;
@@ -204,7 +205,7 @@ struct pending {
     unsigned node, from;
     enum pending_kind kind;
     struct event event; /* its texts in `text` */
-    struct bound_port ports[4];
+    struct bound_port ports[8];
     uint64_t boots; /* of the node it is for: what was meant for an earlier run is lost */
     struct bytes payload;
     uint64_t route;

@@ -16,13 +16,15 @@ const struct ulid world_cluster = {.b = {1, 2, 3}};
 static void write_member(struct node *n, bool left, kith_time back_us)
 {
     struct member_addr addr = {.role = ADDR_ROLE_BULK, .uri = bytes_str(n->bulk)};
-    struct pair tags[2];
+    struct pair tags[3];
     uint32_t tags_n = 0;
 
     if (n->cost)
         tags[tags_n++] = (struct pair){bytes_str("cost"), bytes_str(n->cost)};
     if (n->carries)
         tags[tags_n++] = (struct pair){bytes_str("messages"), bytes_str("on")};
+    if (n->doors)
+        tags[tags_n++] = (struct pair){bytes_str("messages-doors"), bytes_str(n->doors)};
     struct member_row row = {
         .tags = tags,
         .tags_n = tags_n,

@@ -1,8 +1,9 @@
 unit_modules = [
-    'alert_file', 'heal_file', 'residency_file',
+    'alert_file', 'heal_file', 'residency_file', 'rule_file',
     'compose',
     'config',
     'errors',
+    'function_keys',
     'spec_load',
     'scale_keys',
     'scenario',

@@ -71,6 +71,26 @@ static void test_little_or_nothing(void **state)
     reading_end(&r);
 }
 
+/* On, off, or the ways into it that are open besides. */
+static void test_the_message_bus(void **state)
+{
+    (void)state;
+    struct reading r;
+    struct config c;
+
+    assert_int_equal(read_config(&r, "messages: on\n", &c), 0);
+    assert_true(c.messages && !c.doors_n);
+    reading_end(&r);
+    assert_int_equal(read_config(&r, "messages: off\n", &c), 0);
+    assert_false(c.messages);
+    reading_end(&r);
+    assert_int_equal(read_config(&r, "messages: [mqtt, websocket]\n", &c), 0);
+    assert_true(c.messages && c.doors_n == 2 && bytes_equal_str(c.doors[1], "websocket"));
+    reading_end(&r);
+    refuse("messages: maybe\n", "1:11: messages: \"maybe\" is neither true");
+    refuse("messages: {mqtt: on}\n", "1:11: messages: must be text, not a map");
+}
+
 static void test_mistakes(void **state)
 {
     (void)state;
@@ -96,6 +116,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_key),
         cmocka_unit_test(test_little_or_nothing),
+        cmocka_unit_test(test_the_message_bus),
         cmocka_unit_test(test_mistakes),
     };
 

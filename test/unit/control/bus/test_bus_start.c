@@ -73,6 +73,54 @@ static void test_what_is_there_is_let_be(void **state)
     world_free(w);
 }
 
+static uint32_t ports(struct world *w)
+{
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+
+    return service_spec(c, catalog_find(c, bytes_str(BUS_SERVICE)))->ports_n;
+}
+
+/* MQTT and WebSocket are closed until a host asks for them, and again when none does any more. */
+static void test_doors_open_when_a_host_asks(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    start(w, 1);
+    pass(w, 15);
+    assert_int_equal(ports(w), 3);
+    w->nodes[0].doors = "mqtt,websocket,later";
+    start(w, 1);
+    pass(w, 30);
+    assert_int_equal(ports(w), 5);
+    assert_int_equal(world_healthy(w, 0, BUS_SERVICE), 1);
+    w->nodes[0].doors = "websocket";
+    start(w, 1);
+    pass(w, 30);
+    assert_int_equal(ports(w), 4);
+    w->nodes[0].doors = NULL;
+    start(w, 1);
+    pass(w, 30);
+    assert_int_equal(ports(w), 3);
+    world_free(w);
+}
+
+/* Another host's wish holds while that is down. */
+static void test_a_lost_host_closes_no_door(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    w->nodes[1].doors = "mqtt";
+    start(w, 3);
+    pass(w, 15);
+    assert_int_equal(ports(w), 4);
+    world_crash(w, 1);
+    pass(w, 60);
+    assert_int_equal(ports(w), 4);
+    world_free(w);
+}
+
 static void test_it_waits_for_all_hosts_to_know_it(void **state)
 {
     (void)state;
@@ -98,6 +146,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_it_has_three_servers_or_one),
         cmocka_unit_test(test_what_is_there_is_let_be),
+        cmocka_unit_test(test_doors_open_when_a_host_asks),
+        cmocka_unit_test(test_a_lost_host_closes_no_door),
         cmocka_unit_test(test_it_waits_for_all_hosts_to_know_it),
     };
 

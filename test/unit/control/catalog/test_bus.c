@@ -1,5 +1,6 @@
 #include "control/catalog/bus.h"
 
+#include "control/bus/bus_service.h"
 #include "control/catalog/values.h"
 #include "trust/bus_keys.h"
 #include "world.h"
@@ -59,9 +60,40 @@ static void test_accounts_say_what_services_may_do(void **state)
     assert_non_null(strstr(accounts, "\"$JS.API.CONSUMER.*.*.ORDERS.>\""));
     assert_non_null(strstr(accounts, "subscribe: [\"orders.>\", \"_INBOX.web.>\"]"));
     assert_null(strstr(accounts, "other"));
+    assert_null(strstr(accounts, "password"));
     assert_memory_equal(resolve(&v, "${messages.key}", &mem), "SU", 2);
     assert_memory_equal(resolve(&v, "${messages.certificate}", &mem), "-----BEGIN PRIVATE KEY", 22);
     assert_memory_equal(resolve(&v, "${messages.authority}", &mem), "-----BEGIN CERTIFICATE", 22);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+/* Its clients have a user and a password, which are there only where it is open. */
+static void test_mqtt_has_users_of_its_own(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec web = with_bus("web"), bus;
+    struct arena mem = {0};
+    struct key32 ring = {{1}}, key;
+
+    bus_keys_derive(&key, &ring);
+    struct values v = {.catalog = &w->nodes[0].control->context.catalog,
+                       .bus = &key,
+                       .service = bytes_str("web"),
+                       .addr = bytes_str("10.0.0.1")};
+
+    bus_service_fill(&bus, 1, BUS_DOOR_MQTT);
+    world_apply(w, 0, &web, 1);
+    world_apply(w, 0, &bus, 1);
+    const char *accounts = resolve(&v, "${messages.accounts}", &mem);
+    const char *user = strstr(accounts, "{user: \"web\", allowed_connection_types: [\"MQTT\"]");
+
+    assert_non_null(user);
+    assert_non_null(strstr(user, resolve(&v, "password: \"${messages.password}\"", &mem)));
+    assert_non_null(
+        strstr(user, "subscribe: [\"orders.>\", \"orders\", \"$MQTT.sub.>\", \"_INBOX.web.>\"]"));
+    assert_non_null(strstr(accounts, "{user: \"$operator\", allowed"));
     arena_deinit(&mem);
     world_free(w);
 }
@@ -86,6 +118,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_accounts_say_what_services_may_do),
+        cmocka_unit_test(test_mqtt_has_users_of_its_own),
         cmocka_unit_test(test_keys_are_for_whom_they_are),
     };
 

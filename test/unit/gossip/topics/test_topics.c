@@ -30,6 +30,24 @@ static void subscribe_as(struct cluster *c, size_t i, uint64_t number, const cha
     buf_deinit(&payload);
 }
 
+/* As who passes on to the message bus. */
+static void subscribe_for_bus(struct cluster *c, size_t i, const char *pattern)
+{
+    struct bytes text = bytes_str(pattern);
+    struct subscribe s = {
+        .subscription = 9, .patterns = &text, .patterns_n = 1, .lease_ms = 60000, .for_bus = true};
+    struct buf payload = {0};
+    struct subscribed answer;
+    struct wire_error err;
+    enum wire_kind kind;
+    subscribe_encode(&payload, &s);
+    struct bytes in = node_ask(c, i, WIRE_SUBSCRIBE, buf_bytes(&payload), &kind);
+    assert_int_equal(kind, WIRE_SUBSCRIBED);
+    assert_int_equal(subscribed_decode(&answer, in, /* mem= */ NULL, &err), 0);
+    assert_true(answer.for_bus);
+    buf_deinit(&payload);
+}
+
 static void subscribe(struct cluster *c, size_t i, const char *pattern)
 {
     subscribe_as(c, i, 1, pattern, 60000);
@@ -84,6 +102,30 @@ static void subscribers_get_what_they_asked_for_and_nothing_else(void **unused)
     assert_int_equal(node_topic_links(c, 0), 2);
     assert_int_equal(node_topic_links(c, 4), 0);
     assert_int_equal(node_count(c, 3, "topic.received"), 0);
+    cluster_free(c);
+}
+
+/* Else it would go in circles: also when it came in at another peer. */
+static void what_came_from_the_bus_does_not_go_back(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(3);
+    struct bytes payload = bytes_str("from there");
+    struct publish p = {
+        .topic = bytes_str("deploy.eu"), .payloads = &payload, .payloads_n = 1, .bus = true};
+    struct buf request = {0};
+    enum wire_kind kind;
+    publish_encode(&request, &p);
+    subscribe_for_bus(c, 0, "deploy.#");
+    subscribe(c, 1, "deploy.#");
+    cluster_run(c, KITH_SEC);
+    for (size_t i = 0; i < 3; i++)
+        node_ask(c, i, WIRE_PUBLISH, buf_bytes(&request), &kind);
+    publish(c, 2, "deploy.eu", "from here");
+    cluster_run(c, KITH_SEC);
+    assert_string_equal(node_delivered(c, 0), "deploy.eu=from here\n");
+    assert_int_equal(node_delivered_n(c, 1, NULL), 4);
+    buf_deinit(&request);
     cluster_free(c);
 }
 
@@ -461,6 +503,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(subscribers_get_what_they_asked_for_and_nothing_else),
+        cmocka_unit_test(what_came_from_the_bus_does_not_go_back),
         cmocka_unit_test(the_publishers_own_subscribers_hear_it_too),
         cmocka_unit_test(what_is_for_all_goes_along_the_overlay),
         cmocka_unit_test(what_is_for_some_goes_to_them_only),

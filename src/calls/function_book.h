@@ -1,0 +1,48 @@
+#ifndef KITH_CALLS_FUNCTION_BOOK_H
+#define KITH_CALLS_FUNCTION_BOOK_H
+/*
+ * Functions by name: what each takes and gives, checked against its schemas, which are read when they are first needed.
+ * Callers fill it by what the cluster says of its services, whoever answers by what it is told of its own.
+ */
+#include "base/arena.h"
+#include "base/buf.h"
+#include "wire/wire.h"
+
+#include <jansson.h>
+
+struct known_function {
+    struct function_spec spec; /* its texts end with a NUL */
+    struct bytes service;
+    struct json_schema *input, *output; /* NULL: not read yet, or none */
+};
+
+struct function_book {
+    struct arena mem;
+    struct known_function **all; /* in the order in which they were added */
+    size_t count;
+};
+
+void function_book_deinit(struct function_book *b);
+void function_book_add(struct function_book *b, struct bytes service,
+                       const struct function_spec *spec);
+/* As ${messages.functions} has them. False: it is not that. *service is in the book's memory. */
+bool function_book_read(struct function_book *b, struct bytes text, const char **service);
+
+struct known_function *function_book_find(const struct function_book *b,
+                                          struct bytes name); /* or NULL */
+
+/* False: *why names the place and the rule. */
+bool function_takes(struct known_function *f, const json_t *arguments, struct buf *why);
+bool function_gives(struct known_function *f, const json_t *result, struct buf *why);
+
+/*
+ * Whether callers of this one are served by the next version, too: it takes all that this one took, and gives nothing
+ * that this one did not. False: *why has an example. What cannot be told counts as served.
+ */
+bool function_goes_on(const struct function_spec *old, const struct function_spec *next,
+                      struct buf *why);
+
+/* An OpenAPI document (3.1) with a path for each, as a gateway would have them: POST /shop.price. A new reference. */
+json_t *function_book_openapi(const struct function_book *b);
+
+#endif

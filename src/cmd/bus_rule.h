@@ -1,0 +1,123 @@
+#ifndef KITH_CMD_BUS_RULE_H
+#define KITH_CMD_BUS_RULE_H
+/*
+ * Rules about messages of the bus: what `kith rule` and the service BUS_RULE_HELPER share.
+ *
+ * A rule is a key of the bucket BUS_RULES, with its file as value; what it remembers while it runs is one of
+ * BUS_RULE_STATE. Its results have ids of the rule, the number of its last change, and of the messages that they
+ * are of.
+ */
+#include "cmd/bus_verbs.h"
+#include "control/catalog/bus.h"
+#include "rules/rule_run.h"
+#include "spec/rule_file.h"
+
+#define BUS_RULES          "KITH-RULES"
+#define BUS_RULE_STATE     "KITH-RULE-STATE"
+#define BUS_RULE_DO_HELPER "kith-do"
+#define BUS_RULE_DO        "$KITH.do"  /* commands come to $KITH.do.RULE */
+#define BUS_RULE_HOPS      "Rule-Hops" /* how many rules a message is the result of */
+#define BUS_RULE_SINCE                                                                             \
+    "Rule-Since" /* where a rule begins, ms since 1970; without it with what comes */
+
+/* What a stream hands out in its order, from somewhere on, to this connection alone. It ends when nobody asks. */
+struct bus_tap {
+    char stream[80], consumer[80];
+    uint64_t left; /* that it had when it was opened */
+};
+struct bus_from { /* the first that is given */
+    uint64_t seq;
+    int64_t at_ms;
+    bool all; /* else what comes from now on */
+};
+int bus_tap_open(struct bus_link *b, struct bus_tap *ret, const char *stream, const char *subject,
+                 struct bus_from from);
+/* Asks for more; waits_ms 0: of what there is. The token's answer says that there are no more. */
+void bus_tap_ask(const struct bus_tap *t, struct nats *n, size_t batch, int64_t waits_ms,
+                 uint64_t token);
+bool bus_tap_gave(const struct bus_tap *t, const struct nats_frame *f, struct nats_delivery *ret);
+
+struct bus_rules_read { /* of a file */
+    const struct rule_spec *specs;
+    size_t n;
+};
+int bus_rules_reader(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors);
+
+/* The stream that keeps such subjects, and the number of its last message (may be NULL). KITH_FAILED: none or several
+ * do, or it is a queue, which has been said. */
+int bus_rule_stream(struct bus_link *b, char *ret, size_t size, struct bytes subject,
+                    uint64_t *ret_last);
+
+/* A key of a bucket, or several with *: $KV.BUCKET.KEY, in the stream KV_BUCKET. */
+int bus_bucket_prepare(struct bus_link *b, const char *bucket);
+/* 0; BUS_NONE; BUS_WRONG, which has been said. */
+int bus_bucket_get(struct bus_link *b, struct bus_stored *ret, const char *bucket, const char *key,
+                   struct arena *mem);
+
+/* The queue of commands, and the service that does them. */
+int bus_rule_do_prepare(struct bus_link *b);
+
+/* ---- what the service does ---- */
+
+/* Results on their way, of all rules. */
+struct rule_out {
+    struct bus_link *b;
+    const char *rule; /* which one is running */
+    uint64_t revision, hops;
+    int64_t
+        kept_ms; /* when the rule was kept last, if that was long before this process began; else 0 */
+    json_t *seen;     /* ids that came then */
+    struct arena mem; /* of those that wait */
+    struct rule_waits {
+        int64_t kept_ms;
+        bool circles; /* it has gone through too many rules */
+        struct bytes call;
+        struct bus_letter letter;
+    } waits[BUS_TOGETHER];
+    size_t n;
+    struct rule_known { /* whether a stream takes it, for some seconds */
+        char subject[128];
+        bool kept;
+        kith_time until_us;
+    } known[64];
+    size_t known_at;
+    bool failed; /* something could not be delivered at all: nothing may be kept as done */
+};
+bool rule_seen(struct rule_out *out, const struct rule_waits *w); /* a stream has it from then */
+void rule_out_take(void *out, const struct rule_result *r);       /* for rule_run_new() */
+/* Until all are where they belong. */
+void rule_out_flush(struct rule_out *out);
+
+/* A rule that runs there. */
+struct rule_job {
+    struct rule_job *next;
+    char name[64];
+    uint64_t revision; /* of its file */
+    struct arena mem;
+    const struct rule_spec *spec;
+    int64_t file_ms, since_ms; /* when it was put, and from when on it is to run; 0: from then */
+    struct rule rule;
+    struct rule_run *run;
+    int64_t kept_ms;    /* as in rule_out */
+    uint64_t hops;      /* the most that its messages had */
+    uint32_t sources_n; /* 0: it does not run yet */
+    kith_time again_us; /* when that is tried again */
+    struct rule_source {
+        struct bus_tap tap;
+        uint64_t seq;   /* the last that it has */
+        uint64_t token; /* of the request for more; 0: there is none */
+        size_t asked;
+        int64_t
+            known_ms; /* until when it is known what came: only then is it silent, and not the way to it */
+    } sources[RULE_SOURCES_MAX];
+    uint64_t state_seq; /* of what is kept: nobody else may have written it since */
+    uint64_t turn;      /* of its parts */
+    bool changed;       /* since then */
+    kith_time saved_us;
+    kith_time saving_us; /* what that took */
+};
+/* What it knew when it was saved: positions, and what it remembers, if its file is still the same. */
+int rule_job_load(struct bus_link *b, struct rule_job *job);
+int rule_job_save(struct bus_link *b, struct rule_job *job);
+
+#endif

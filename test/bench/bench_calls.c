@@ -1,0 +1,100 @@
+/*
+ * What calls of functions are measured against: a client of the message bus that is no more than that. As kith-bus does
+ * with requests it reads lines, and answers each with one, so that both sides have the same way to the benchmark.
+ *
+ *     bench-calls answer SUBJECT     gives back what it is asked, until it is ended
+ *     bench-calls ask SUBJECT        a request for each line, one after the other
+ *
+ * $KITH_MESSAGES is a folder as `kith messages` writes it.
+ */
+#include "cmd/kith_ask.h"
+#include "cmd/nats.h"
+#include "store/file.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+/* The clock of what nats.c is else linked with. */
+kith_time ask_now(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (kith_time)now.tv_sec * KITH_SEC + now.tv_nsec / 1000;
+}
+
+static struct bytes part(struct buf *text, const char *name)
+{
+    struct buf path = {0};
+
+    buf_printf(&path, "%s/%s", getenv("KITH_MESSAGES"), name);
+    if (file_read(text, buf_cstr(&path), 65536))
+        exit(1);
+    buf_deinit(&path);
+    while (text->len && text->data[text->len - 1] <= ' ')
+        text->len--;
+    return buf_bytes(text);
+}
+
+static int answer(struct nats *n, const char *subject)
+{
+    struct nats_frame f;
+
+    nats_subscribe(n, subject, "q");
+    for (;;) {
+        int r = nats_next(n, &f, ask_now() + KITH_SEC);
+
+        if (r == NATS_LOST)
+            return 1;
+        if (r == 0) {
+            struct buf copy = {0};
+
+            buf_append(&copy, f.reply.data, f.reply.len);
+            buf_append(&copy, f.payload.data, f.payload.len);
+            nats_say(n, (struct nats_message){
+                            .subject = bytes_of(copy.data, f.reply.len),
+                            .payload = bytes_of(copy.data + f.reply.len, f.payload.len)});
+            buf_deinit(&copy);
+        }
+    }
+}
+
+static int ask_each(struct nats *n, const char *subject)
+{
+    struct nats_frame f;
+    char *line = NULL;
+    size_t size = 0;
+    ssize_t len;
+
+    while ((len = getline(&line, &size, stdin)) > 0) {
+        struct nats_message m = {.subject = bytes_str(subject),
+                                 .payload = bytes_of(line, (size_t)len - 1)};
+
+        if (nats_request(n, m, &f, ask_now() + 10 * KITH_SEC) || nats_frame_status(&f))
+            return 1;
+        printf(BYTES_FMT "\n", BYTES_ARG(f.payload));
+        fflush(stdout);
+    }
+    free(line);
+    return 0;
+}
+
+int main(int argc, char **argv)
+{
+    struct buf key = {0}, authority = {0}, servers = {0}, why = {0};
+    struct bytes server = part(&servers, "messages-servers");
+    struct nats_config c = {.servers = &server,
+                            .servers_n = 1,
+                            .key = part(&key, "messages.nk"),
+                            .authority = part(&authority, "messages-ca.pem"),
+                            .name = bytes_str("$operator")};
+    struct nats *n = argc == 3 ? nats_open(&c, ask_now() + 10 * KITH_SEC, &why) : NULL;
+
+    if (!n) {
+        fprintf(stderr, "bench-calls: %s\n", buf_cstr(&why));
+        return 1;
+    }
+    return strcmp(argv[1], "answer") == 0 ? answer(n, argv[2]) : ask_each(n, argv[2]);
+}
