@@ -1471,6 +1471,51 @@ paths:
           headers:
             X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
         default: {$ref: '#/components/responses/Error'}
+  /secrets:
+    get:
+      operationId: secrets
+      tags: [services]
+      summary: The names of the secrets, and which services use them. No answer has a value.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      - {$ref: '#/components/parameters/fields'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Secret'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+        default: {$ref: '#/components/responses/Error'}
+  /secrets/{secret}:
+    parameters:
+    - name: secret
+      in: path
+      required: true
+      description: its name
+      schema: {type: string}
+    delete:
+      operationId: dropSecret
+      tags: [services]
+      summary: Remove a secret that no service uses.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /graph:
     get:
       operationId: graph
@@ -3196,6 +3241,16 @@ components:
         drill: {type: string, description: what came of the last one}
         drilled: {type: string, format: date-time, description: when that began}
       required: [name, state, with, equal, since, services, keys, why, auto, drill, drilled]
+    Secret:
+      type: object
+      description: What may be known of a secret.
+      properties:
+        name: {type: string}
+        set: {type: string, format: date-time, description: when its value was set}
+        by: {type: string, description: who did that}
+        hosts: {type: integer, description: how many hosts can open it}
+        services: {type: array, items: {type: string}, description: that use it}
+      required: [name, set, by, hosts, services]
     ResidencyRule:
       type: object
       description: What may only go to clusters in some places.

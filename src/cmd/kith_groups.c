@@ -13,6 +13,7 @@ const struct verb_group verb_groups[] = {
     {"Run services",
      {"import compose", "validate", "diff", "apply", "scale", "scale backtest", "start", "stop",
       "restart", "rm", "check", "exec", "rollout", "rollback"}},
+    {"Secrets", {"secret set", "secret list", "secret rm"}},
     {"Find services, and register your own",
      {"endpoints", "lookup", "watch service", "register", "deregister"}},
     {"Hosts", {"setup", "join", "drain", "undrain", "leave", "forget", "probe"}},

@@ -214,9 +214,23 @@ static int wait_ms(struct init *n)
     return at > now ? (int)(at - now) + 1 : 0;
 }
 
+/* All that has come: variables are told before the first call is made, which is to have them. */
 static void read_owner(struct init *n)
 {
-    if (read(n->owner, &n->told, 1) != 1)
+    static char packet[BOXCALL_MAX + 1];
+    ssize_t got;
+    while ((got = recv(n->owner, packet, BOXCALL_MAX, MSG_DONTWAIT)) > 0 &&
+           packet[0] == BOXCALL_SET) {
+        packet[got] = '\0';
+        char *equals = strchr(packet, '=');
+        if (equals != NULL)
+            *equals = '\0';
+        if (equals == NULL || setenv(packet + 1, equals + 1, /* overwrite= */ 1) != 0)
+            _exit(1);
+    }
+    if (got > 0)
+        n->told = packet[0];
+    else if (got == 0 || errno != EAGAIN)
         n->told = BOXCALL_ENDED;
 }
 
@@ -237,13 +251,13 @@ static void turn(struct init *n)
         return;
     while (read(n->signals, &s, sizeof s) == (ssize_t)sizeof s)
         on_signal(n, (int)s.ssi_signo);
+    if (fds[2].revents != 0)
+        read_owner(n);
     for (int i = 0; i < CALLS_MAX; i++)
         if (fds[3 + i].revents != 0 && n->calls[i].fd >= 0)
             read_call(&n->calls[i]);
     if (fds[1].revents != 0)
         accept_call(n);
-    if (fds[2].revents != 0)
-        read_owner(n);
 }
 
 /* Until the service's program is to start; what is to run before it is a call. */

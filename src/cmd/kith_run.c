@@ -27,6 +27,7 @@
 #include "cmd/kith_run_measure.h"
 #include "cmd/kith_run_reload.h"
 #include "cmd/kith_run_rsh.h"
+#include "cmd/kith_run_secrets.h"
 #include "shell/clock.h"
 #include "shell/confine.h"
 #include "shell/numa.h"
@@ -60,6 +61,7 @@ struct run {
     struct end end; /* of the child, its first process, and all it started */
     struct stop_hook hook;
     struct files files;
+    struct run_secrets secrets;
     struct reload reload;
     bool up;     /* the process itself runs, and not what is to run before it */
     bool called; /* what runs before it does so in the container, which stays */
@@ -375,6 +377,9 @@ static int prepare(struct run *r, char *why, size_t why_size)
         snprintf(why, why_size, "cannot write output into %s: %s", r->dir, strerror(errno));
         return CHILD_HOST;
     }
+    int rc = secrets_begin(&r->secrets, &r->intent, &r->mem, why, why_size);
+    if (rc != 0)
+        return rc;
     if (r->intent.limits.numa_nodes > 0 && numa_hold(r->intent.limits.numa_nodes) != 0) {
         snprintf(why, why_size, "cannot keep it to its NUMA nodes: %s", strerror(errno));
         return CHILD_HOST;
@@ -391,7 +396,7 @@ static int prepare(struct run *r, char *why, size_t why_size)
     r->signal_fd = open_signals();
     r->end.stop = r->intent.stop;
     bool boxed = r->intent.container.image.len > 0;
-    int rc = boxed ? 0 : get_artifact(r, why, why_size);
+    rc = boxed ? 0 : get_artifact(r, why, why_size);
     if (rc == 0 && !boxed)
         rc = files_begin(&r->files, &r->intent, why, why_size);
     if (boxed)
@@ -410,6 +415,7 @@ static int run(const char *dir)
     r.signal_fd = r.output_fd = r.lease.fd = r.reload.output_fd = -1;
     r.files.dir = dir;
     r.box.files = &r.files;
+    r.box.secrets = &r.secrets;
     char why[RUNDIR_REPORT_MAX];
     setsid(); /* fails harmlessly when kithd has made the session already */
     int rc = prepare(&r, why, sizeof why);
@@ -436,6 +442,7 @@ static int run(const char *dir)
         supervise(&r);
     r.ran_out = confine_ran_out(&r.confined);
     box_end(&r.box, &r.status);
+    secrets_end(&r.secrets);
     confine_remove(&r.confined);
     if (rc == 0 || told)
         rc = write_exit(&r);

@@ -2,6 +2,7 @@
 
 #include "cmd/kith_run_child.h"
 #include "cmd/kith_run_fetch.h"
+#include "cmd/kith_run_secrets.h"
 #include "cmd/kith_run_volume.h"
 #include "shell/boxcall.h"
 #include "shell/confine.h"
@@ -180,6 +181,8 @@ static int write_config(const struct start *s)
     int rc = files_begin_boxed(s->box->files, root, who.uid, who.gid, s->why, s->why_size);
     if (rc == 0)
         rc = volume_folders(&volumes, s->intent, root, &who, s->mem, s->why, s->why_size);
+    if (rc == 0)
+        rc = secrets_put_files(s->box->secrets, who.uid, who.gid, s->why, s->why_size);
     if (rc != 0)
         return rc;
     if (confine_place(cgroup, "", s->id) != 0)
@@ -193,6 +196,9 @@ static int write_config(const struct start *s)
                                 .init = fetch_beside(s->mem, "kith-init"),
                                 .cgroup = cgroup,
                                 .volumes = volumes,
+                                .secrets = runsecrets_have_files(s->box->secrets)
+                                               ? runsecrets_folder(&s->intent->instance, s->mem)
+                                               : NULL,
                                 .seccomp = rundir_read(s->store, IMAGES_SECCOMP, s->mem),
                                 .open_files_most = files.rlim_max,
                                 .spared = is_spared(),
@@ -277,6 +283,8 @@ static int make(struct start *s)
         rc = listen_for(s);
     if (rc == 0)
         rc = run_runc(s, &s->box->pid);
+    if (rc == 0)
+        rc = secrets_tell_box(s->box->secrets, s->box->control, s->why, s->why_size);
     if (rc == 0 && spec->listens_n > 0 &&
         portmap_attach(s->box->pid, spec->listens, spec->listens_n, s->why, s->why_size) != 0)
         rc = CHILD_HOST;

@@ -21,7 +21,8 @@ struct box {
     pid_t pid;          /* of kith-init */
     int output;         /* what is printed in it */
     struct image image;
-    struct files *files; /* given: what it finds in its own */
+    struct files *files;               /* given: what it finds in its own */
+    const struct run_secrets *secrets; /* given */
     struct arena mem;
 };
 

@@ -2,6 +2,7 @@
 #include "cmd/kith_run_call.h"
 #include "cmd/kith_run_child.h"
 #include "cmd/kith_run_end.h"
+#include "cmd/kith_run_secrets.h"
 #include "shell/clock.h"
 #include "shell/rundir.h"
 #include <errno.h>
@@ -115,6 +116,10 @@ int check_run(const char *user, const char *dir, char **argv)
         setenv("TERM", "xterm", /* overwrite= */ 0);
     if (child_find_user(user, &who, why, sizeof why) != 0) {
         fprintf(stderr, "kith-run: %s\n", why);
+        return 127;
+    }
+    if (!secrets_join()) {
+        fprintf(stderr, "kith-run: cannot reach the instance's secrets: %s\n", strerror(errno));
         return 127;
     }
     if (getppid() != parent)

@@ -225,6 +225,15 @@ const struct verb kith_verbs[] = {
      "`kith exec db -- sh` is a shell; else standard input, output and errors are its own. Ends with its exit status. All that it\n"
      "started ends with it, and it ends when kith does.\n",
      kith_exec},
+    {"secret set", "NAME [FILE | -]", 1, 2, 0,
+     "keep a password or a key for services, sealed to the hosts",
+     "The value, up to 32 KiB, is read from FILE or standard input; at a terminal it is asked for. A service gets it by\n"
+     "`secrets: {PW: NAME}` in its file. Instances that run keep the former value until they are restarted.\n",
+     kith_secret_set},
+    {"secret list", "", 0, 0, 0, "the names of the secrets, and which services use them",
+     "HOSTS is the number of hosts that can open a secret. No verb shows a value.\n",
+     kith_secret_list},
+    {"secret rm", "NAME", 1, 1, 0, "remove a secret that no service uses", NULL, kith_secret_rm},
     {"publish", "TOPIC [PAYLOAD | -]", 1, 2, F(PRIORITY) | F(LINES),
      "send a message to all subscribers of a topic",
      "A topic is words with . or / between: deploy.eu.web. The payload is at most 64 KiB; - reads it from standard\n"

@@ -7,10 +7,10 @@ source_root_dep = declare_dependency(compile_args: '-DKITH_SOURCE_ROOT="@0@"'.fo
 # It is started for every process of a service and every health check's program: to load libraries, or a file of the size that
 # all of Kith's would give, takes longer than what it does. So it is static, of these parts alone.
 run_parts = files(
-    '../base/arena.c', '../base/buf.c', '../base/bytes.c', '../base/mem.c', '../base/rng.c', '../base/ulid.c',
+    '../base/arena.c', '../base/buf.c', '../base/bytes.c', '../base/label.c', '../base/mem.c', '../base/rng.c', '../base/ulid.c',
     '../wire/codec.c', '../wire/print.c', '../wire/skim.c', '../wire/text.c', '../wire/value.c',
     '../shell/cgroup.c', '../shell/clock.c', '../shell/confine.c', '../shell/container.c', '../shell/container_user.c', '../shell/exec_plan.c', '../shell/images.c',
-    '../shell/logfmt.c', '../shell/numa.c', '../shell/outlog.c', '../shell/portmap.c', '../shell/procenv.c', '../shell/procfs.c', '../shell/rundir.c', '../shell/runfiles.c',
+    '../shell/logfmt.c', '../shell/numa.c', '../shell/outlog.c', '../shell/portmap.c', '../shell/procenv.c', '../shell/procfs.c', '../shell/rundir.c', '../shell/runfiles.c', '../shell/runsecrets.c',
 )
 foreach output : wire_generated.to_list()
     if fs.name(output.full_path()) in ['member.c', 'run.c', 'service.c', 'trust.c']
@@ -22,7 +22,7 @@ if get_option('b_sanitize') == 'none'
     run_link += ['-static', '-Wl,-z,noseparate-code']
 endif
 programs += {'kith-run': {
-    'sources': files('kith_run.c', 'kith_run_box.c', 'kith_run_call.c', 'kith_run_check.c', 'kith_run_child.c', 'kith_run_clean.c', 'kith_run_end.c', 'kith_run_fetch.c', 'kith_run_files.c', 'kith_run_hook.c', 'kith_run_lease.c', 'kith_run_measure.c', 'kith_run_reload.c', 'kith_run_rsh.c', 'kith_run_user.c', 'kith_run_volume.c') + run_parts,
+    'sources': files('kith_run.c', 'kith_run_box.c', 'kith_run_call.c', 'kith_run_check.c', 'kith_run_child.c', 'kith_run_clean.c', 'kith_run_end.c', 'kith_run_fetch.c', 'kith_run_files.c', 'kith_run_hook.c', 'kith_run_lease.c', 'kith_run_measure.c', 'kith_run_reload.c', 'kith_run_rsh.c', 'kith_run_secrets.c', 'kith_run_user.c', 'kith_run_volume.c') + run_parts,
     'deps': [declare_dependency(link_args: run_link, sources: wire_headers), version_dep],
     'install': get_option('libexecdir') / 'kith', # kithd finds it there, or beside itself
 }}
@@ -49,7 +49,7 @@ protocols_dep = declare_dependency(
 kith_files = files(
     'kith.c', 'kith_advise.c', 'kith_alerts.c', 'kith_apply.c', 'kith_suggest.c', 'kith_diff.c', 'kith_exec.c', 'kith_files.c', 'kith_args.c', 'kith_ask.c', 'kith_backtest.c', 'kith_backup.c', 'kith_beside.c', 'kith_bridges.c', 'kith_realms.c', 'kith_residency.c', 'kith_change.c', 'kith_check.c', 'kith_folder.c', 'kith_follow.c', 'kith_groups.c', 'kith_heal.c', 'kith_jobs.c', 'kith_logs.c', 'kith_messages.c',
     'kith_halt.c', 'kith_import.c', 'kith_help.c', 'kith_keys.c', 'kith_lookup.c', 'kith_member.c', 'kith_object.c', 'kith_pages.c', 'kith_plot.c', 'kith_probe.c', 'kith_probe_compare.c',
-    'kith_probe_show.c', 'kith_reach.c', 'kith_register.c', 'kith_report.c', 'kith_say.c', 'kith_session.c', 'kith_setup.c', 'kith_show.c', 'kith_topic.c', 'kith_verbs.c', 'kith_wait.c', 'own_addr.c', 'roff.c',
+    'kith_probe_show.c', 'kith_reach.c', 'kith_register.c', 'kith_report.c', 'kith_say.c', 'kith_secrets.c', 'kith_session.c', 'kith_setup.c', 'kith_show.c', 'kith_topic.c', 'kith_verbs.c', 'kith_wait.c', 'own_addr.c', 'roff.c',
     'kith_terminal.c', 'kith_top.c',
 )
 kith_deps = [kith_client_dep, kith_control_dep, kith_foresight_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep]

@@ -160,6 +160,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     c->endpoints.run.other_hosts = start->check_other_hosts;
     mesh_addresses_start(x->mesh, start);
     mesh_trust_start(&c->mesh_trust, start);
+    sealing_start(&c->sealing, x, t, start);
     bridges_start(&c->bridges, start);
     c->endpoints.lookups.ingress = start->ingress;
     load_rows(c, t);
@@ -259,6 +260,7 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
                      const struct member *before)
 {
     mesh_trust_row(&c->mesh_trust, row);
+    sealing_row(&c->sealing, &c->context, t, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
         c->endpoints.failover.read = false;
     if (bridges_row(&c->bridges, row, t->now_us))

@@ -25,6 +25,7 @@
 #include "control/requests/logs.h"
 #include "control/requests/mesh_told.h"
 #include "control/scaling/scaling.h"
+#include "control/secrets/sealing.h"
 
 struct control {
     struct context context;
@@ -38,6 +39,7 @@ struct control {
     struct reads reads;
     struct figures figures;
     struct mesh_trust mesh_trust;
+    struct sealing sealing;
     struct mesh_told mesh;
     struct check_asks check_asks; /* who waits for checks that were asked for */
     struct backups backups;

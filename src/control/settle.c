@@ -52,6 +52,7 @@ bool control_settle(struct control *c, struct turn *t)
         due(x, arrivals_settle(&c->arrivals, x, t));
         due(x, claiming_settle(&c->store, &c->locals, x, t));
         due(x, reads_settle(&c->reads, t));
+        due(x, sealing_settle(&c->sealing, x, t));
         due(x, check_now_settle(&c->locals, &c->check_asks, x, t));
         due(x, registrations_settle(&c->endpoints, x, t));
         due(x, check_ttl_settle(&c->endpoints, x, t));

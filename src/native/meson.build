@@ -4,7 +4,7 @@ kith_native = static_library(
     'kith_native',
     files(
         'alerts.c', 'native_ask.c', 'change.c', 'changes.c', 'heals.c', 'history.c', 'look.c', 'message.c', 'metrics.c', 'metrics_json.c', 'native.c', 'pick.c',
-        'native_routes.c', 'targets.c', 'verbs.c',
+        'native_routes.c', 'secrets.c', 'targets.c', 'verbs.c',
     ),
     include_directories: kith_inc,
     implicit_include_directories: false,

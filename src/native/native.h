@@ -66,6 +66,8 @@ void native_put_heal_flows(struct exchange *x); /* a file, as `kith heal flows` 
 void native_check_heal_flows(struct exchange *x);
 void native_conflicts(struct exchange *x);
 void native_data(struct exchange *x);
+void native_secrets(struct exchange *x);
+void native_drop_secret(struct exchange *x);
 void native_residency(struct exchange *x);
 void native_bridges(struct exchange *x);
 void native_bridge(struct exchange *x);

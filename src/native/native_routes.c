@@ -55,6 +55,8 @@ static const struct route routes[] = {
     {METHOD_PUT, ROUTE_CHANGES, "/api/v1/realms/:", native_put_realm},
     {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/realms/:", native_drop_realm},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/realms/:/takeover", native_take_realm},
+    {METHOD_GET, ROUTE_READS, "/api/v1/secrets", native_secrets},
+    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/secrets/:", native_drop_secret},
     {METHOD_GET, ROUTE_READS, "/api/v1/graph", native_graph},
     {METHOD_GET, ROUTE_READS, "/api/v1/why/:", native_why},
     {METHOD_GET, ROUTE_READS, "/api/v1/why-not/:/:", native_why_not},

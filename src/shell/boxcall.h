@@ -5,7 +5,8 @@
  * kith-run makes and hands over as BOXCALL_FD. So whatever is run in a container later is a child of a process in
  * there, with its user, capabilities, control groups and calls, and nothing has to be entered from outside.
  *
- *     to kith-init      BOXCALL_GO       the first connection: start the service's program
+ *     to kith-init      BOXCALL_SET      the first connection, and "NAME=VALUE": all that is run has this variable
+ *                       BOXCALL_GO       the first connection: start the service's program
  *                       BOXCALL_RUN      and "PROGRAM\0ARGUMENT\0...", with descriptors 0, 1 and 2: run this, too
  *     to kith-run       BOXCALL_UP       it runs
  *                       BOXCALL_FAILED   and why not: a text
@@ -19,6 +20,7 @@
 #define BOXCALL_MAX 65536
 
 enum boxcall {
+    BOXCALL_SET = 's',
     BOXCALL_GO = 'g',
     BOXCALL_RUN = 'r',
     BOXCALL_UP = 'u',

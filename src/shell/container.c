@@ -1,6 +1,7 @@
 #include "shell/container.h"
 
 #include "base/mem.h"
+#include "shell/runsecrets.h"
 
 #include <string.h>
 
@@ -197,6 +198,8 @@ static void put_mounts(struct buf *out, const struct container_plan *p)
     for (uint32_t i = 0; i < spec->volumes_n; i++)
         put_bind(out, p->volumes[i], spec->volumes[i].at,
                  spec->volumes[i].read_only ? "\"rbind\",\"ro\"" : "\"rbind\"");
+    if (p->secrets)
+        put_bind(out, p->secrets, bytes_str(RUNSECRETS_BOXED), "\"bind\",\"ro\"");
     buf_str(out, "],");
 }
 

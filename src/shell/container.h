@@ -32,6 +32,7 @@ struct container_plan {
     const char *cgroup;         /* as runc wants it */
     const char *const *volumes; /* the folders of this host, one for each of the intent's */
     struct bytes seccomp;       /* JSON */
+    const char *secrets;        /* the folder with their files; NULL: it has none */
     uint64_t open_files_most;   /* up to which it may raise its own limit */
     bool spared; /* this process is, when memory is short: the container is not to be */
 };

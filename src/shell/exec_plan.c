@@ -2,13 +2,31 @@
 
 #include "shell/procenv.h"
 #include "shell/rundir.h"
+#include "shell/runsecrets.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
+/* They are with the instance's kith-run; a container has them already. False: that has ended. */
+static bool add_secrets(struct run_intent *intent, const char *dir, const char **ret_mounts,
+                        struct arena *mem)
+{
+    struct run_state state;
+    struct run_secrets all;
+    if (!intent->secrets || intent->container.image.len > 0)
+        return true;
+    if (!rundir_state(dir, &state, mem) || state.runner_pid == 0 ||
+        !runsecrets_get(&all, (pid_t)state.runner_pid, &intent->instance, mem))
+        return false;
+    runsecrets_add(intent, &all, mem);
+    if (runsecrets_have_files(&all))
+        *ret_mounts = arena_printf(mem, "%" PRIu32, state.runner_pid);
+    return true;
+}
+
 static char **make_env(const struct exec_plan *p, const struct run_intent *intent,
-                       struct arena *mem)
+                       const char *mounts, struct arena *mem)
 {
     char **env = arena_array(mem, intent->env_n + 3, sizeof *env);
     uint32_t n = 0;
@@ -17,6 +35,8 @@ static char **make_env(const struct exec_plan *p, const struct run_intent *inten
                               BYTES_ARG(intent->env[n].value));
     env[n++] = arena_printf(mem, RUNDIR_CHECK "=" RUNDIR_CHECK_FORMAT, (int64_t)p->timeout_ms,
                             p->open_files);
+    if (mounts != NULL)
+        env[n++] = arena_printf(mem, RUNSECRETS_MOUNTS "=%s", mounts);
     env[n] = NULL;
     return env;
 }
@@ -26,11 +46,12 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], state[RUNDIR_PATH_MAX];
     struct ulid_text id = ulid_text(&p->instance);
     struct run_intent intent;
+    const char *mounts = NULL;
     char **argv = arena_array(mem, p->argv_n + 5, sizeof *argv);
     unsigned n = 0;
     if (!rundir_path(run, p->data, "run", NULL) || !rundir_path(dir, run, id.s, NULL) ||
         !rundir_path(state, dir, "state", NULL) || access(state, F_OK) != 0 ||
-        !rundir_intent(dir, &intent, mem))
+        !rundir_intent(dir, &intent, mem) || !add_secrets(&intent, dir, &mounts, mem))
         return false;
     bool boxed = intent.container.image.len > 0;
     struct procenv_folders folders = procenv_folders(mem, p->data, &intent);
@@ -48,6 +69,6 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
         argv[n++] = arena_str(mem, procenv_resolve(mem, p->argv[i], &folders));
     argv[n] = NULL;
     *ret_argv = argv;
-    *ret_env = make_env(p, &intent, mem);
+    *ret_env = make_env(p, &intent, mounts, mem);
     return true;
 }

@@ -9,6 +9,7 @@
 #include "shell/procenv.h"
 #include "shell/rundir.h"
 #include "shell/runfiles.h"
+#include "shell/runsecrets.h"
 #include "shell/spawn.h"
 #include "shell/user_ids.h"
 #include "shell/zoneinfo.h"
@@ -128,6 +129,11 @@ static void tell_exited(struct procs *p, const struct ulid *id, const struct run
 
 /* ---- start ---- */
 
+static struct run_secrets secrets_of(const struct effect_start *e)
+{
+    return (struct run_secrets){e->instance, e->secrets, e->secrets_n};
+}
+
 /* Fills *ret from the effect; false and *why when it cannot be an intent. */
 static bool make_intent(struct procs *p, const struct effect_start *e, struct run_intent *ret,
                         struct arena *mem, const char **why)
@@ -156,6 +162,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->open_files = p->open_files;
     ret->hears = true;
     ret->artifact = e->artifact;
+    ret->secrets = e->secrets_n > 0;
     struct procenv_folders folders = procenv_folders(mem, p->data, ret);
     procenv_fill(ret, mem, &folders, e->argv, e->argv_n, e->env, e->env_n);
     ret->before_start = procenv_hook(mem, &e->before_start, &folders);
@@ -164,7 +171,9 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
         *why = arena_printf(mem, "%s: %s", err.field, err.why);
         return false;
     }
-    return true;
+    struct run_secrets secrets = secrets_of(e);
+    *why = runsecrets_problem(&secrets, mem);
+    return *why == NULL;
 }
 
 /* Writes the intent and starts kith-run under the directory's lock. NULL, or why not. */
@@ -192,8 +201,9 @@ static const char *launch(struct procs *p, const struct effect_start *e,
     int rc = rundir_write(dir, "intent", buf_bytes(&out), /* sync= */ true);
     buf_deinit(&out);
     struct spawned s;
+    struct run_secrets secrets = secrets_of(e);
     if (rc == 0)
-        rc = spawn_runner(&s, p->kith_run, dir, lock);
+        rc = spawn_runner(&s, p->kith_run, dir, lock, &secrets);
     int why = errno;
     close(lock);
     if (rc != 0) {
@@ -361,6 +371,7 @@ static void clean(struct procs *p, const struct ulid *id)
     if (procs_instance(p, id) != NULL || !procs_dir(p, id, dir))
         return;
     rundir_clean(dir);
+    runsecrets_remove(id); /* where kith-run was killed */
     struct dirent **names;
     int count = scandir(p->run, &names, NULL, alphasort), kept = 0;
     for (int i = count - 1; i >= 0; i--) {

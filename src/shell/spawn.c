@@ -1,5 +1,6 @@
 #include "shell/spawn.h"
 #include "shell/rundir.h"
+#include "shell/runsecrets.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -33,19 +34,23 @@ static int spawn_with(struct spawned *s, char *const argv[], char *const env[],
     return why != 0 || !process_open(&s->process, pid, /* start_time= */ 0);
 }
 
-int spawn_runner(struct spawned *ret, const char *kith_run, const char *dir, int lock_fd)
+static int spawn_holding(struct spawned *ret, const char *kith_run, const char *dir, int lock_fd,
+                         int secrets_fd)
 {
     char *const argv[] = {(char *)kith_run, (char *)dir, NULL};
     int report[2];
     if (pipe2(report, O_CLOEXEC | O_NONBLOCK | O_DIRECT) < 0)
         return 1;
-    /* Both are moved out of the way first: either may stand where the other shall go. */
+    /* All are moved out of the way first: one may stand where another shall go. */
     int lock = fcntl(lock_fd, F_DUPFD_CLOEXEC, 10), tell = fcntl(report[1], F_DUPFD_CLOEXEC, 10);
+    int secrets = secrets_fd >= 0 ? fcntl(secrets_fd, F_DUPFD_CLOEXEC, 10) : -1;
     posix_spawn_file_actions_t files;
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, tell, RUNDIR_FD_REPORT);
     posix_spawn_file_actions_adddup2(&files, lock, RUNDIR_FD_LOCK);
-    posix_spawn_file_actions_addclosefrom_np(&files, 5);
+    if (secrets >= 0)
+        posix_spawn_file_actions_adddup2(&files, secrets, RUNSECRETS_FD);
+    posix_spawn_file_actions_addclosefrom_np(&files, RUNSECRETS_FD + (secrets >= 0));
     lead_nowhere(&files);
     *ret = (struct spawned){.report_fd = report[0]};
     int rc = spawn_with(ret, argv, environ, &files);
@@ -54,8 +59,25 @@ int spawn_runner(struct spawned *ret, const char *kith_run, const char *dir, int
     close(report[1]);
     close(lock);
     close(tell);
+    if (secrets >= 0)
+        close(secrets);
     if (rc != 0)
         close(report[0]);
+    errno = why;
+    return rc;
+}
+
+int spawn_runner(struct spawned *ret, const char *kith_run, const char *dir, int lock_fd,
+                 const struct run_secrets *secrets)
+{
+    if (secrets->secrets_n == 0)
+        return spawn_holding(ret, kith_run, dir, lock_fd, /* secrets_fd= */ -1);
+    int fd = runsecrets_hold(secrets);
+    if (fd < 0)
+        return 1;
+    int rc = spawn_holding(ret, kith_run, dir, lock_fd, fd);
+    int why = errno;
+    close(fd);
     errno = why;
     return rc;
 }

@@ -6,14 +6,16 @@
  * /dev/null for the rest, so that nobody who reads the daemon's output waits for its services.
  */
 #include "shell/procfs.h"
+#include "wire/gen/run.h"
 
 struct spawned {
     struct process process;
     int report_fd; /* non-blocking; see rundir.h. -1 for a check */
 };
 
-/* `kith-run DIR`. 0, or 1 with errno. */
-int spawn_runner(struct spawned *ret, const char *kith_run, const char *dir, int lock_fd);
+/* `kith-run DIR`, which holds the secrets (runsecrets.h). 0, or 1 with errno. */
+int spawn_runner(struct spawned *ret, const char *kith_run, const char *dir, int lock_fd,
+                 const struct run_secrets *secrets);
 
 /* argv[0] is kith-run's path. 0, or 1 with errno. */
 int spawn_check(struct spawned *ret, char *const argv[], char *const env[]);

@@ -16,7 +16,7 @@ kith_spec = static_library(
         'container_keys.c',
         'errors.c',
         'spec_load.c',
-        'file_keys.c', 'function_keys.c',
+        'file_keys.c', 'function_keys.c', 'secret_keys.c',
         'job_keys.c',
         'mesh_keys.c',
         'scenario.c',

@@ -1,5 +1,6 @@
 #include "spec/service_check.h"
 
+#include "base/label.h"
 #include "base/variables.h"
 #include "spec/abroad_keys.h"
 #include "spec/artifact_keys.h"
@@ -10,6 +11,7 @@
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
 #include "spec/scale_keys.h"
+#include "spec/secret_keys.h"
 #include "spec/service_file.h"
 
 #include <string.h>
@@ -199,19 +201,6 @@ static void check_program(struct schema_context *c, const struct yaml_node *map,
                    prefix);
 }
 
-static bool is_env_name(struct bytes name)
-{
-    for (size_t i = 0; i < name.len; i++) {
-        uint8_t letter = name.data[i];
-        bool good = (letter >= 'a' && letter <= 'z') || (letter >= 'A' && letter <= 'Z') ||
-                    letter == '_' || (i && letter >= '0' && letter <= '9');
-
-        if (!good)
-            return false;
-    }
-    return true;
-}
-
 static void check_env(struct schema_context *c, const struct yaml_node *document)
 {
     const struct yaml_node *env = yaml_get(document, "env");
@@ -219,7 +208,7 @@ static void check_env(struct schema_context *c, const struct yaml_node *document
     if (!env)
         return;
     for (const struct yaml_node *item = env->items; item; item = item->next) {
-        if (!is_env_name(item->key))
+        if (item->key.len && !label_is_variable(item->key))
             spec_error(c->errors, item->key_at,
                        "env: a variable's name has letters, digits and _, and no digit first");
     }
@@ -295,6 +284,7 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     check_program(c, before, "before_start");
     check_program(c, after, "before_stop");
     check_env(c, document);
+    secret_keys_check(c, document);
     check_check(c, spec, document);
     check_needs(c, spec, document);
     check_texts(c, spec, run, "exec");

@@ -9,6 +9,7 @@
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
 #include "spec/scale_keys.h"
+#include "spec/secret_keys.h"
 #include "spec/service_file.h"
 #include "spec/signals.h"
 #include "spec/units.h"
@@ -453,6 +454,8 @@ static const struct schema_key service_keys[] = {
     {"scale", "scale: {min: 1, max: 10, by: requests}", SCHEMA_CUSTOM, .read = scale_read},
     {"env", "env: {NAME: \"value\"}", SCHEMA_PAIRS, LIST(service_spec, env),
      .max_items = SERVICE_SPEC_ENV_MAX_ITEMS},
+    {"secrets", "secrets: {PW: db-password}", SCHEMA_CUSTOM, .read = secret_keys_read,
+     .max_items = SERVICE_SPEC_SECRETS_MAX_ITEMS},
     {"data", "data: state, data: cache, or data: {state: 1h}", SCHEMA_CUSTOM, .read = read_data},
     {"on_change", "on_change: restart, signal or ignore", SCHEMA_CHOICE,
      FIELD(service_spec, on_change), .choices = changes},

@@ -5,6 +5,7 @@
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
 #include "spec/scale_keys.h"
+#include "spec/secret_keys.h"
 #include "spec/service_keys.h"
 #include "spec/signals.h"
 #include "spec/units.h"
@@ -463,6 +464,7 @@ void service_write(struct buf *out, const struct service_spec *s)
         messages_write(out, &s->bus);
     functions_write(out, s);
     write_pairs(out, "env", s->env, s->env_n);
+    secret_keys_write(out, s);
     write_files(out, s);
     write_data(out, s);
     if (s->on_change != ON_CHANGE_RESTART)

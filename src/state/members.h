@@ -55,6 +55,7 @@ struct members;
 #define FEATURE_SCALE    2 /* scale, message tell_demand */
 #define FEATURE_RELAYS   3 /* gateways hand calls on */
 #define FEATURE_BUS      3 /* messages, ${messages.WHAT} */
+#define FEATURE_SECRETS  3 /* secrets, tables secret and sealing_key */
 #define FEATURE_REALMS   3 /* table realm */
 #define FEATURE_CROSSING 3 /* topic_message.abroad */
 #define FEATURE_MESH     2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */

@@ -3,6 +3,7 @@
 #include "state/hash.h"
 #include "state/table.h"
 #include "wire/gen/bridge.h"
+#include "wire/gen/secret.h"
 
 #include <assert.h>
 #include <string.h>
@@ -44,6 +45,8 @@ static const struct table_law laws[] = {
     [TABLE_ID_JOB] = {&job_row_struct, RULE_MAJOR, false, 16, 16},
     [TABLE_ID_LEASE] = {&lease_row_struct, RULE_MAJOR, false, 20, 32},
     [TABLE_ID_VOTERS] = {&voters_row_struct, RULE_MAJOR, false, 1, 32},
+    [TABLE_ID_SECRET] = {&secret_row_struct, RULE_MAJOR, false, 1, 64},
+    [TABLE_ID_SEALING_KEY] = {&sealing_key_row_struct, RULE_STAMP, false, 65, 65},
     [TABLE_ID_TRIAL] = {&trial_row_struct, RULE_STAMP, false, 16, 16},
     [TABLE_ID_BRIDGE] = {&bridge_row_struct, RULE_MAJOR, false, 1, 64},
     [TABLE_ID_REMOTE] = {&remote_service_struct, RULE_STAMP, false, 1, STATE_KEY_MAX},

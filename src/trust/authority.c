@@ -61,6 +61,7 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_BRIDGES:
     case WIRE_GET_RESIDENCY:
     case WIRE_GET_REALMS:
+    case WIRE_GET_SECRETS:
     case WIRE_GET_ALERT_RULES:
     case WIRE_GET_SILENCES:
     case WIRE_GET_HEALS:
@@ -95,6 +96,8 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_TAKE_REALM:
     case WIRE_PUT_ALERT_RULES: /* every host may be made to send there */
     case WIRE_PUT_HEAL_FLOWS:
+    case WIRE_PUT_SECRET: /* it decides what programs are started with */
+    case WIRE_DROP_SECRET:
         return AUTHORITY_APPLY;
     case WIRE_CHANGE:
     case WIRE_MARK_ALERT:

@@ -1,7 +1,7 @@
 # Layer 5: structs to what people see. Sees jansson.
 kith_view = static_library(
     'kith_view',
-    files('bridge_fields.c', 'chart.c', 'column.c', 'heal_fields.c', 'job_fields.c', 'view_forecast.c', 'view_history.c', 'rfc3339.c', 'safe.c', 'view_table.c', 'reply_fields.c', 'service_fields.c', 'sla_report.c', 'tone.c', 'view.c', 'view_alerts.c', 'view_yaml.c'),
+    files('bridge_fields.c', 'chart.c', 'column.c', 'heal_fields.c', 'job_fields.c', 'view_forecast.c', 'view_history.c', 'rfc3339.c', 'safe.c', 'secret_fields.c', 'view_table.c', 'reply_fields.c', 'service_fields.c', 'sla_report.c', 'tone.c', 'view.c', 'view_alerts.c', 'view_yaml.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,

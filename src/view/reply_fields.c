@@ -5,6 +5,7 @@
 #include "view/heal_fields.h"
 #include "view/job_fields.h"
 #include "view/safe.h"
+#include "view/secret_fields.h"
 #include "view/service_fields.h"
 #include "wire/gen/alert.h"
 #include "wire/gen/client.h"
@@ -465,6 +466,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_WHY, .columns = &why_columns, .text = "lines"},
     {.kind = WIRE_EVENTS, .list = "events", .columns = &event_columns},
     {.kind = WIRE_CONFLICT_LIST, .list = "conflicts", .columns = &conflict_columns},
+    {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
     {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},
     {.kind = WIRE_JOB_LIST, .list = "jobs", .columns = &job_columns},
     {.kind = WIRE_JOB_BEGUN, .columns = &job_begun_columns},

@@ -122,6 +122,8 @@ struct effect_start {
     const struct file_spec *files;   /* resolved as argv */
     uint32_t files_n;
     struct artifact_spec artifact;
+    const struct run_secret *secrets; /* opened: they go into no file */
+    uint32_t secrets_n;
 };
 
 struct effect_files {

@@ -81,6 +81,7 @@ static const struct wire_field effect_start_fields[] = {
     TABLE_FIELD(effect_start, 30, anew, BOOL),
     TABLE_LIST(effect_start, 16, files, STRUCT, .sub = &file_spec_struct, .secret = true),
     TABLE_FIELD(effect_start, 17, artifact, STRUCT, .sub = &artifact_spec_struct),
+    TABLE_LIST(effect_start, 18, secrets, STRUCT, .sub = &run_secret_struct, .secret = true),
     TABLE_FIELD(effect_start, 50, lease_us, I64),
     TABLE_FIELD(effect_start, 60, container, STRUCT, .sub = &container_spec_struct),
 };

@@ -662,6 +662,8 @@ def the_rest_of_the_document_was_asked(cluster):
     expect("none to be taken", call(peer, "POST", "/realms/shop/takeover", {"lost": True})[0], 404)
     expect("no bridge for it", call(peer, "PUT", "/realms/shop", {"bridge": "eu", "keys": ["shop/"]})[0], 409)
     expect("no residency rules", get(peer, "/residency"), [])
+    expect("no secrets", get(peer, "/secrets"), [])
+    expect("none to be removed", call(peer, "DELETE", "/secrets/password")[0], 404)
     expect("no jobs", get(peer, "/jobs"), [])
     expect("no job", call(peer, "GET", "/jobs/web")[0], 409)
     expect("nothing to run", call(peer, "POST", "/jobs/web/run")[0], 409)

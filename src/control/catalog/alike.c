@@ -71,6 +71,17 @@ static bool same_files(const struct service_spec *a, const struct service_spec *
     return same;
 }
 
+static bool same_secrets(const struct service_spec *a, const struct service_spec *b)
+{
+    bool same = a->secrets_n == b->secrets_n;
+
+    for (uint32_t k = 0; same && k < a->secrets_n; k++)
+        same = bytes_equal(a->secrets[k].variable, b->secrets[k].variable) &&
+               bytes_equal(a->secrets[k].name, b->secrets[k].name) &&
+               a->secrets[k].file == b->secrets[k].file;
+    return same;
+}
+
 bool spec_same_process(const struct service_spec *a, const struct service_spec *b)
 {
     return same_texts(a->argv, a->argv_n, b->argv, b->argv_n) &&
@@ -79,7 +90,7 @@ bool spec_same_process(const struct service_spec *a, const struct service_spec *
            same_devices(&a->resources, &b->resources) &&
            same_texts(a->before_stop.argv, a->before_stop.argv_n, b->before_stop.argv,
                       b->before_stop.argv_n) &&
-           same_container(&a->container, &b->container) && same_files(a, b) &&
+           same_container(&a->container, &b->container) && same_files(a, b) && same_secrets(a, b) &&
            bytes_equal(a->artifact.sha256, b->artifact.sha256) &&
            (a->partition == PARTITION_QUORUM) == (b->partition == PARTITION_QUORUM);
 }

@@ -7,6 +7,7 @@
 #include "control/commands/stay.h"
 #include "control/commands/undo.h"
 #include "control/commands/vet.h"
+#include "control/commands/vet_secrets.h"
 #include "control/control_internal.h"
 
 #define HALT_KEY "halt"
@@ -127,7 +128,8 @@ void command_apply(struct control *c, struct turn *t, const struct incoming *in)
         if (any_elsewhere(&r, &request)) {
             r.services_n = 0;
             draft_reject(&r, /* service= */ (struct bytes){0});
-        } else if (vet_apply(&c->context.catalog, &request, r.services, &why)) {
+        } else if (vet_apply(&c->context.catalog, &request, r.services, &why) &&
+                   vet_secrets(t->state, &request, &why)) {
             apply_all(&r, &request);
             draft_accept(&r);
         } else {

@@ -1,5 +1,6 @@
 #include "control/commands/vet.h"
 
+#include "base/label.h"
 #include "base/relpath.h"
 #include "base/variables.h"
 #include "control/catalog/bus.h"
@@ -12,9 +13,8 @@
 #include <stdarg.h>
 #include <string.h>
 
-#define SIGNAL_MAX     64
-#define VET_FILE_MAX   32768u
-#define NAME_MAX_BYTES 63 /* a label of DNS */
+#define SIGNAL_MAX   64
+#define VET_FILE_MAX 32768u
 
 static bool bad(struct vet_error *err, struct bytes service, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -28,18 +28,6 @@ static bool bad(struct vet_error *err, struct bytes service, const char *format,
     buf_vprintf(&err->text, format, args);
     va_end(args);
     return false;
-}
-
-static bool name_ok(struct bytes name)
-{
-    for (size_t k = 0; k < name.len; k++) {
-        uint8_t ch = name.data[k];
-        bool alnum = (ch >= 'a' && ch <= 'z') || (ch >= '0' && ch <= '9');
-
-        if (!alnum && !(ch == '-' && k > 0 && k + 1 < name.len))
-            return false;
-    }
-    return name.len != 0 && name.len <= NAME_MAX_BYTES;
 }
 
 static bool has(const struct bytes *names, uint32_t n, struct bytes name)
@@ -218,7 +206,7 @@ static bool vet_scale(const struct service_spec *spec, struct vet_error *err)
 
 static bool vet_spec(const struct service_spec *spec, struct vet_error *err)
 {
-    if (!name_ok(spec->name))
+    if (!label_ok(spec->name))
         return bad(err, spec->name,
                    "a service's name has 1 to 63 lower case letters, digits and inner hyphens");
     if (!spec->container.image.len && (!spec->argv_n || !spec->argv[0].len))
@@ -378,6 +366,7 @@ static const char *unknown_to_members(const struct catalog *c, const struct serv
         {spec->container.image.len, FEATURE_IMAGES, "do not know containers"},
         {spec->scale.max > 0, FEATURE_SCALE, "do not know scale"},
         {spec->bus.uses || spec_uses(spec, "messages"), FEATURE_BUS, "do not know messages"},
+        {spec->secrets_n, FEATURE_SECRETS, "do not know secrets"},
         {spec->priority, FEATURE_PRIORITY, "do not know priority"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
          "do not know the strategies cheap and adaptive"},

@@ -10,6 +10,7 @@
 
 void context_deinit(struct context *c)
 {
+    keys_wipe(&c->own_key, sizeof(c->own_key));
     drains_deinit(&c->drains);
     rests_deinit(&c->resting);
     zones_deinit(&c->zones);

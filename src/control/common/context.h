@@ -12,6 +12,7 @@
 #include "control/common/hostaddr.h"
 #include "control/common/rests.h"
 #include "control/common/zones.h"
+#include "trust/keys.h"
 
 /* Instances that ended by themselves since healing last looked: they may be up again by then. */
 #define ENDS_MAX 64u
@@ -27,6 +28,7 @@ struct context {
     struct key32 bus;            /* bus_keys_derive(), of this ring's secret; zero: not known yet */
     bool mesh_asked; /* something waits for one: whether the mesh is used is to be looked at now */
     struct ulid self;
+    struct curve_pair own_key; /* what secrets are sealed to for this host */
     struct hostaddr host;
     struct bytes cluster_name; /* what this cluster calls itself, owned */
     struct resources capacity;

@@ -16,6 +16,7 @@
 #include "control/host/rolling.h"
 #include "control/host/run_here.h"
 #include "control/host/sole.h"
+#include "control/host/unsealing.h"
 #include "control/host/yield.h"
 #include "control/placement/hold.h"
 #include "control/placement/place.h"
@@ -220,7 +221,7 @@ static void try_start(struct place *place, struct locals *locals, struct context
     }
     if (!i->spec || !needs_are_there(c, t, i, at_us) || mesh_use_awaits(c, t, i, at_us))
         return;
-    if (refuse_beside(locals, c, t, i))
+    if (unsealing_awaits(c, t, i) || refuse_beside(locals, c, t, i))
         return;
     if (neighbour(locals, i)) {
         local_say(i, "waits until the former instance of its slot has ended");
@@ -356,8 +357,7 @@ static void yield(struct locals *locals, struct context *c, struct turn *t, stru
     bool placed = p && !ulid_is_zero(&p->row.node);
 
     if (i->phase == PHASE_UP && i->renews && rolling_is_current(c, t, i))
-        renew(c, t, i,
-              false); /* the other one did not get well, and what is wanted is what runs here */
+        renew(c, t, i, false); /* the other one did not get well, and what runs here is wanted */
     if (i->phase != PHASE_UP)
         stop(locals, c, t, i, /* in_order= */ false, why);
     else if (!placed)

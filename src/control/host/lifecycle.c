@@ -13,25 +13,22 @@
 #include "control/host/rebind.h"
 #include "control/host/rendering.h"
 #include "control/host/rolling.h"
+#include "control/host/unsealing.h"
 #include "state/hash.h"
 
 #define SIGNAL_KILL 9
 
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal)
 {
-    effects_add(t->out, &(struct effect){
-                            .kind = EFFECT_SIGNAL,
-                            .signal = {.instance = *id, .signal = signal},
-                        });
+    struct effect effect = {.kind = EFFECT_SIGNAL, .signal = {.instance = *id, .signal = signal}};
+
+    effects_add(t->out, &effect);
 }
 
 void lifecycle_clean(struct turn *t, const struct ulid *id)
 {
     effects_add(t->out, &(struct effect){
-                            .kind = EFFECT_CLEAN,
-                            .wait = state_token(t->state),
-                            .clean = *id,
-                        });
+                            .kind = EFFECT_CLEAN, .wait = state_token(t->state), .clean = *id});
 }
 
 void lifecycle_rest(struct locals *locals, struct context *c, struct turn *t, struct local *i,
@@ -53,6 +50,10 @@ static void start(struct context *c, struct turn *t, struct local *i)
 
     rebind_begin(i);
     launch_resolve(c, i);
+    if (!unsealing_begin(c, t, i, &mem)) { /* since its ports were tried */
+        arena_deinit(&mem);
+        return;
+    }
     rendering_begin(c, i, &mem);
     folders_want(c, i, &i->run);
     i->run.ports = i->ports;
@@ -74,11 +75,9 @@ static void start(struct context *c, struct turn *t, struct local *i)
     local_write(c, t, i);
     local_intend(t, i);
     effects_add(t->out, &(struct effect){
-                            .kind = EFFECT_START,
-                            .wait = state_token(t->state),
-                            .start = i->run,
-                        });
+                            .kind = EFFECT_START, .wait = state_token(t->state), .start = i->run});
     i->run.files_n = 0; /* they lie in mem */
+    unsealing_end(i);
     arena_deinit(&mem);
 }
 

@@ -26,6 +26,7 @@
 #include "control/requests/jobs.h"
 #include "control/requests/outlook.h"
 #include "control/requests/rollout.h"
+#include "control/secrets/secret_requests.h"
 #include "trust/authority.h"
 
 #include <string.h>
@@ -412,6 +413,12 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
     case WIRE_PUT_ALERT_RULES:
         if (allowed(t, in, AUTHORITY_APPLY, (struct bytes){0}))
             alert_put_rules(&c->context, t, in);
+        return true;
+    case WIRE_GET_SECRETS:
+    case WIRE_PUT_SECRET:
+    case WIRE_DROP_SECRET:
+        if (allowed(t, in, authority_verb_of(kind), (struct bytes){0}))
+            secret_request(&c->sealing, &c->context, t, in);
         return true;
     case WIRE_BACKUP:
         if (allowed(t, in, AUTHORITY_BACKUP, (struct bytes){0}))

@@ -11,6 +11,7 @@ unit_modules = [
     'keys/joining', 'keys/proposer', 'keys/sessions', 'keys/voting',
     'commands/command', 'commands/moving', 'commands/undo', 'commands/vet',
     'healing/heal_plan', 'healing/heal_seeds', 'healing/healing', 'healing/slot_watch',
+    'secrets/sealing',
     'scaling/resizing', 'scaling/scale_policy', 'scaling/scaling',
     'requests/check_now', 'requests/figures', 'requests/logs', 'requests/mesh_told', 'requests/request',
     'failover',

@@ -113,6 +113,10 @@ static void start(struct node *n, const struct effect_start *e)
     for (uint32_t k = 0; k < e->env_n && used < sizeof(p->env); k++)
         used += (size_t)snprintf(p->env + used, sizeof(p->env) - used, BYTES_FMT "=" BYTES_FMT ";",
                                  BYTES_ARG(e->env[k].key), BYTES_ARG(e->env[k].value));
+    for (uint32_t k = 0; k < e->secrets_n && used < sizeof(p->env); k++)
+        used +=
+            (size_t)snprintf(p->env + used, sizeof(p->env) - used, BYTES_FMT "=" BYTES_FMT ";",
+                             BYTES_ARG(e->secrets[k].use.variable), BYTES_ARG(e->secrets[k].value));
     for (uint32_t k = 0; k < e->env_n; k++) {
         if (bytes_equal_str(e->env[k].key, "AT"))
             text(p->at, sizeof(p->at), e->env[k].value);

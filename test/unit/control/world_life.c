@@ -114,6 +114,7 @@ static void boot(struct node *n)
         .port_high = 20009,
         .lookups = true,
         .history = n->index != 2,
+        .sign_secret = {(uint8_t)(n->index + 1)},
     };
     struct state_config config = {
         .cluster = world_cluster, .self = n->id, .incarnation = ++n->incarnation};

@@ -7,6 +7,7 @@ unit_modules = [
     'spec_load',
     'scale_keys',
     'scenario',
+    'secret_keys',
     'service_file',
     'service_write',
     'units',

@@ -4,6 +4,7 @@
 #include "state/rows_internal.h"
 #include "test.h"
 #include "wire/gen/bridge.h"
+#include "wire/gen/secret.h"
 
 #include <string.h>
 
@@ -98,6 +99,12 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     }
     case TABLE_ID_TRIAL:
         trial_row_encode(out, &(struct trial_row){.about = n});
+        break;
+    case TABLE_ID_SECRET:
+        secret_row_encode(out, &(struct secret_row){.set_ms = n});
+        break;
+    case TABLE_ID_SEALING_KEY:
+        sealing_key_row_encode(out, &(struct sealing_key_row){.generation = n});
         break;
     case TABLE_ID_MESH_AUTHORITY: {
         uint8_t signature[64] = {n};
@@ -209,6 +216,8 @@ static size_t key_bytes(enum table_id table)
 
     if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL)
         return 16;
+    if (table == TABLE_ID_SEALING_KEY)
+        return 65;
     return table < sizeof(lengths) ? lengths[table]
                                    : 32; /* of tables that come later, any will do */
 }

@@ -1,0 +1,52 @@
+#ifndef KITH_CONTROL_SEALING_H
+#define KITH_CONTROL_SEALING_H
+/*
+ * Keeps secrets sealed to the hosts that there are, without a leader.
+ *
+ * Each value has a key of its own, which is sealed to a sealing key, which is sealed to each host (keyring.h). So a
+ * host that joins costs one small row, however many secrets there are, and sealing again never opens a value.
+ *
+ * A host goes by the latest sealing key that it holds. Of the live hosts that hold it, the one with the lowest id sees
+ * to the following; the next one does when that has not happened after SEALING_TURN, and so on:
+ *
+ * - If a host that was forgotten or revoked holds the key, a new one is made. One that is dead or has left may come
+ *   back by itself, and stays a holder.
+ * - Every admitted member gets a box with the key. The boxes of those that are gone are deleted.
+ * - Secrets that are sealed to earlier keys are sealed to this one.
+ *
+ * Sides of a cut may each make a key; after it the later one wins, and the other is retired. Nothing gets lost by that,
+ * since a member's box is deleted by that member alone, and only when a later key opens the same for it.
+ *
+ * Without keys (--insecure) all hosts have one key that anybody can make. Nothing is done while there is no secret.
+ */
+#include "control/common/context.h"
+#include "control/secrets/keyring.h"
+
+#define SEALING_DELAY (100 * KITH_MS) /* rows that belong together have come by then */
+#define SEALING_TURN  (3 * KITH_SEC)
+#define SEALING_BOXES 128u /* made in one step: about 20 ms, in which the peer hears nobody */
+/* How long a retired key can be opened by the one after it. */
+#define SEALING_RETIRED (90 * 24 * KITH_HOUR)
+
+struct sealing {
+    kith_time at_us;    /* when to look; 0: nothing has changed */
+    kith_time since_us; /* since when something is to be done; 0: nothing is */
+    bool insecure;
+};
+
+/* Sets the context's own key. */
+void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
+                   const struct event_start *start);
+/* Any row that has changed. */
+void sealing_row(struct sealing *s, struct context *c, const struct turn *t, const struct row *row);
+/* Returns when it is to be called again. */
+kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn *t);
+
+/* Writes a secret, with the key of its value sealed to a sealing key that no former host holds. That is made, and given
+ * to the members, if need be. Of `secret` the value and who set it when are taken. 0, or as state_put(). */
+int sealing_put(const struct context *c, struct turn *t, struct bytes name,
+                struct secret_row secret, const struct key32 *value_key);
+/* As state_delete(). */
+int sealing_delete(struct turn *t, struct bytes name);
+
+#endif

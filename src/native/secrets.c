@@ -1,0 +1,14 @@
+/* Secrets by HTTP: their names, and their removal. A value is set by `kith`, which encrypts it first. */
+#include "native/native.h"
+#include "native/native_ask.h"
+#include "wire/gen/secret.h"
+
+void native_secrets(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_SECRETS, &(struct get_secrets){0}, native_list);
+}
+
+void native_drop_secret(struct exchange *x)
+{
+    native_ask(x, WIRE_DROP_SECRET, &(struct drop_secret){.name = x->match.args[0]}, native_one);
+}
