@@ -1516,6 +1516,141 @@ paths:
       security:
       - token: []
       - consul: []
+  /flags:
+    get:
+      operationId: flags
+      tags: [flags]
+      summary: All feature flags.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/Flag'}}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: putFlags
+      tags: [flags]
+      summary: Put flags; those that the file does not name stay.
+      parameters:
+      - name: anew
+        in: query
+        description: roll-outs and experiments begin again even if they are the same
+        schema: {type: boolean}
+      requestBody:
+        required: true
+        description: A file of flags, as docs/flags.md has it.
+        content:
+          application/yaml:
+            schema: {type: string}
+          application/json:
+            schema: {type: object}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /flags/{flag}:
+    parameters:
+    - name: flag
+      in: path
+      required: true
+      description: its name
+      schema: {type: string}
+    get:
+      operationId: flag
+      tags: [flags]
+      summary: One flag, and how its roll-out or experiment does.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Flag'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: dropFlag
+      tags: [flags]
+      summary: Remove a flag.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /flags/{flag}/value:
+    parameters:
+    - name: flag
+      in: path
+      required: true
+      description: its name
+      schema: {type: string}
+    get:
+      operationId: flagValue
+      tags: [flags]
+      summary: The value that a user gets on this host.
+      parameters:
+      - name: user
+        in: query
+        description: for whom
+        schema: {type: string}
+      - name: service
+        in: query
+        description: that asks
+        schema: {type: string}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/FlagValue'}
+        default: {$ref: '#/components/responses/Error'}
+  /flags/{flag}/reports:
+    parameters:
+    - name: flag
+      in: path
+      required: true
+      description: its name
+      schema: {type: string}
+    post:
+      operationId: reportFlag
+      tags: [flags]
+      summary: Tell how requests of users went, or their scores.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              oneOf:
+              - {$ref: '#/components/schemas/FlagReport'}
+              - {type: array, maxItems: 4096, items: {$ref: '#/components/schemas/FlagReport'}}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /graph:
     get:
       operationId: graph
@@ -3164,6 +3299,78 @@ components:
         text: {type: string, description: what was wrong}
         tried: {type: array, items: {type: string}}
       required: [id, subject, state, flow, since, until, text, tried]
+      additionalProperties: false
+    Flag:
+      type: object
+      properties:
+        name: {type: string}
+        type: {enum: [bool, int, float, string, object]}
+        value: {}
+        rules:
+          type: array
+          items:
+            type: object
+            properties:
+              value: {}
+              users: {type: array, items: {type: string}}
+              services: {type: array, items: {type: string}}
+              hosts: {type: array, items: {type: string}}
+              percent: {type: number}
+              from: {type: string}
+              until: {type: string}
+            required: [value]
+            additionalProperties: false
+        trial:
+          type: [object, 'null']
+          properties:
+            kind: {enum: [rollout, experiment]}
+            state: {enum: [running, complete, withdrawn]}
+            percent: {type: number}
+            since: {type: string}
+            why: {type: string}
+            arms: {type: array, items: {$ref: '#/components/schemas/FlagArm'}}
+          additionalProperties: false
+        changed: {type: string}
+        by: {type: [string, 'null']}
+        about: {type: string}
+      required: [name, type, value, rules, trial, changed, by, about]
+      additionalProperties: false
+    FlagArm:
+      type: object
+      properties:
+        value: {}
+        requests: {type: integer}
+        errors: {type: integer}
+        p50_ms: {type: [number, 'null']}
+        p95_ms: {type: [number, 'null']}
+        scores: {type: integer}
+        mean: {type: [number, 'null']}
+        outcome:
+          description: The mean's difference from that of the first arm, with its 95 % interval.
+          type: [object, 'null']
+          properties:
+            difference: {type: number}
+            low: {type: number}
+            high: {type: number}
+      additionalProperties: false
+    FlagValue:
+      type: object
+      properties:
+        key: {type: string}
+        value: {}
+        reason: {enum: [STATIC, DEFAULT, TARGETING_MATCH, SPLIT]}
+        variant: {type: string}
+      required: [key, value, reason, variant]
+      additionalProperties: false
+    FlagReport:
+      type: object
+      properties:
+        user: {type: string}
+        service: {type: string}
+        failed: {type: boolean}
+        took_ms: {type: number}
+        score: {type: number}
+      required: [user]
       additionalProperties: false
     HealFlow:
       type: object

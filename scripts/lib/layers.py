@@ -10,7 +10,7 @@ SKIPPED = 77
 LAYERS = {
     "base": 1,
     "wire": 2, "graph": 2, "balance": 2, "history": 2, "calendar": 2,
-    "trust": 3, "state": 3, "foresight": 3, "rules": 3,
+    "trust": 3, "state": 3, "foresight": 3, "rules": 3, "flags": 3,
     "gossip": 4, "control": 4, "mesh": 4, "calls": 4,
     "store": 5, "spec": 5, "view": 5, "query": 5,
     "peer": 6,
@@ -23,11 +23,11 @@ LAYERS = {
 # Folders within a folder, lowest first: an include goes only to an earlier one. What lies beside them is above all.
 PARTS = {
     "gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
-    "control": ["catalog", "common", "secrets", "endpoints", "placement", "alerts", "host", "keys", "alerts", "bridges", "commands", "scaling", "healing", "bus", "requests"],
+    "control": ["catalog", "common", "secrets", "endpoints", "placement", "flags", "alerts", "host", "keys", "alerts", "bridges", "commands", "scaling", "healing", "bus", "requests"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.
-PURE = {"base", "wire", "rules", "trust", "graph", "balance", "history", "calendar", "mesh", "state", "gossip", "control", "peer"}
+PURE = {"base", "wire", "rules", "flags", "trust", "graph", "balance", "history", "calendar", "mesh", "state", "gossip", "control", "peer"}
 
 
 def files(root, folders, endings):

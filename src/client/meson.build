@@ -6,6 +6,7 @@ libkith = both_libraries(
     files(
         'cache.c',
         'cache_tier.c',
+        'flag.c',
         'held.c',
         'lookup.c',
         'pick.c',
@@ -18,7 +19,9 @@ libkith = both_libraries(
         '../balance/pace.c',
         '../balance/standing.c',
         '../base/rng.c',
+        '../flags/flag_words.c',
         '../store/lookup_clock.c',
+        '../store/lookup_flag.c',
         '../store/lookup_map.c',
     ),
     include_directories: kith_inc,
@@ -31,7 +34,7 @@ libkith = both_libraries(
     install: true,
 )
 libkith_dep = declare_dependency(link_with: libkith.get_shared_lib(), include_directories: include_directories('../../include'))
-install_headers('../../include/kith/cache.h', '../../include/kith/kith.h', '../../include/kith/socket.h', subdir: 'kith')
+install_headers('../../include/kith/cache.h', '../../include/kith/flag.h', '../../include/kith/kith.h', '../../include/kith/socket.h', subdir: 'kith')
 meson.override_dependency('kith', libkith_dep)
 import('pkgconfig').generate(
     name: 'kith',
@@ -43,7 +46,7 @@ import('pkgconfig').generate(
 if get_option('programs')
     kith_client = static_library(
         'kith_client',
-        files('address.c', 'cache.c', 'cache_tier.c', 'client.c', 'held.c', 'link.c', 'lookup.c', 'pick.c', 'reader.c', 'resp.c', 'socket.c'),
+        files('address.c', 'cache.c', 'cache_tier.c', 'client.c', 'flag.c', 'held.c', 'link.c', 'lookup.c', 'pick.c', 'reader.c', 'resp.c', 'socket.c'),
         include_directories: kith_inc,
         implicit_include_directories: false,
         c_args: system_args,

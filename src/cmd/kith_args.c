@@ -55,7 +55,8 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_LOSE] = {"lose", 0, FLAG_SWITCH, NULL, "if these hosts were lost, all at once"},
     [FLAG_FILE] = {"file", 0, FLAG_SWITCH, NULL, "as a service file, which can be applied again"},
     [FLAG_REMOVE] = {"remove", 0, FLAG_TEXT, "LINEAGE", "remove these data, which no slot has now"},
-    [FLAG_FORCE] = {"force", 0, FLAG_SWITCH, NULL, "replace files that are there"},
+    [FLAG_FORCE] = {"force", 0, FLAG_SWITCH, NULL,
+                    "replace files that are there; of a roll-out: go on without reports"},
     [FLAG_LOOKUP] = {"lookup", 0, FLAG_TEXT, "DIR",
                      "the daemon's lookup folder; else $KITH_LOOKUP, else /var/lib/kith/lookup"},
     [FLAG_ID] = {"id", 0, FLAG_TEXT, "ID",
@@ -70,6 +71,7 @@ const struct flag args_flags[FLAG_COUNT] = {
                     "each line of standard input is a message, as it comes"},
     [FLAG_SINCE] = {"since", 0, FLAG_DURATION, "TIME",
                     "of the time from then on, such as 10m or 1h30m"},
+    [FLAG_FOR] = {"for", 0, FLAG_DURATION, "TIME", "how long it lasts, such as 10s or 1h"},
     [FLAG_EXPORT] =
         {"export", 0, FLAG_LIST, "SERVICE",
          "what the other cluster may find; shop-* is all that begins so; may be repeated"},

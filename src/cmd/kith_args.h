@@ -41,6 +41,7 @@ enum flag_id {
     FLAG_LINES,
     FLAG_SORT,
     FLAG_SINCE,
+    FLAG_FOR,
     FLAG_LOOKUP,
     FLAG_ID,
     FLAG_TAG,

@@ -9,6 +9,7 @@
 #include "control/endpoints/queries.h"
 #include "control/endpoints/registrar_move.h"
 #include "control/endpoints/remotes.h"
+#include "control/flags/flag_trials.h"
 #include "control/host/adopt.h"
 #include "control/host/disk_limit.h"
 #include "control/host/host.h"
@@ -52,6 +53,7 @@ void control_free(struct control *c)
     alerts_deinit(&c->alerts);
     bridges_deinit(&c->bridges);
     scaling_deinit(&c->scaling);
+    flag_reports_deinit(&c->flag_reports);
     healing_deinit(&c->healing);
     failover_deinit(&c->endpoints.failover);
     relayed_deinit(&c->endpoints.relayed);
@@ -280,6 +282,8 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
         remotes_row(&c->endpoints.lookups.changes, row);
     else if (row->table == TABLE_ID_TRIAL)
         mesh_trials_row(&c->endpoints.lookups.changes, &c->context, t, row);
+    else if (row->table == TABLE_ID_FLAG)
+        flag_trials_row(&c->flag_reports, &c->endpoints.lookups.changes, &c->context, t, row);
     else if (row->table == TABLE_ID_ALERT)
         take_alert(c, t, row);
     else if (is_ours(row->table))
@@ -394,6 +398,8 @@ void control_sample(struct control *c, struct turn *t)
     look_at_mesh(c, t);
     mesh_trials_look(&c->context, t, &c->mesh.status);
     trial_called(&c->context, t, &c->mesh.status);
+    flag_reports_look(&c->flag_reports, &c->context, t);
+    flag_trials_look(&c->context, t);
     look_at_disks(c, t);
     control_hurry(c, t); /* the mesh says nothing more of a call that waits */
     scaling_look(c, t);

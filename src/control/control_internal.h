@@ -11,6 +11,7 @@
 #include "control/common/context.h"
 #include "control/control.h"
 #include "control/endpoints/endpoint_set.h"
+#include "control/flags/flag_reports.h"
 #include "control/healing/healing.h"
 #include "control/host/arrival.h"
 #include "control/host/local.h"
@@ -46,6 +47,7 @@ struct control {
     struct alerts alerts;
     struct bridges bridges;
     struct scaling scaling;
+    struct flag_reports flag_reports;
     struct healing healing;
     struct bus_start bus;
 };

@@ -2,7 +2,7 @@
 kith_control = static_library(
     'kith_control',
     files(
-        'catalog/alike.c', 'catalog/bus.c', 'catalog/catalog.c', 'catalog/function_text.c', 'catalog/claims.c', 'catalog/leases.c', 'catalog/schedule.c', 'catalog/lookup_changes.c', 'catalog/lost.c', 'catalog/mesh_addresses.c', 'catalog/mentions.c', 'catalog/names.c', 'catalog/patterns.c', 'catalog/realm_rows.c', 'catalog/service_counts.c', 'catalog/service_rows.c', 'catalog/progress.c', 'catalog/values.c', 'catalog/instances.c', 'catalog/specs.c', 'catalog/stills.c', 'catalog/stopping.c', 'catalog/service_status.c', 'catalog/slot_addresses.c', 'catalog/slots_due.c', 'catalog/versions.c', 'catalog/voters.c',
+        'catalog/alike.c', 'catalog/bus.c', 'catalog/catalog.c', 'catalog/flag_rows.c', 'catalog/function_text.c', 'catalog/claims.c', 'catalog/leases.c', 'catalog/schedule.c', 'catalog/lookup_changes.c', 'catalog/lost.c', 'catalog/mesh_addresses.c', 'catalog/mentions.c', 'catalog/names.c', 'catalog/patterns.c', 'catalog/realm_rows.c', 'catalog/service_counts.c', 'catalog/service_rows.c', 'catalog/progress.c', 'catalog/values.c', 'catalog/instances.c', 'catalog/specs.c', 'catalog/stills.c', 'catalog/stopping.c', 'catalog/service_status.c', 'catalog/slot_addresses.c', 'catalog/slots_due.c', 'catalog/versions.c', 'catalog/voters.c',
         'common/confirm.c', 'common/context.c', 'common/drains.c', 'common/hostaddr.c', 'common/reply.c', 'common/rests.c', 'common/service_events.c', 'common/zones.c',
         'alerts/alert_list.c', 'alerts/alert_requests.c', 'alerts/alert_rows.c', 'alerts/alerts.c', 'alerts/facts.c', 'alerts/heal_rows.c',
         'alerts/judge.c', 'alerts/misnamed.c', 'alerts/receivers.c', 'alerts/rules.c', 'alerts/wording.c',
@@ -11,6 +11,7 @@ kith_control = static_library(
         'endpoints/registration.c', 'endpoints/registration_order.c', 'endpoints/registration_write.c',
         'placement/avoid.c', 'placement/balance.c', 'placement/choice.c', 'placement/coordinator.c', 'placement/devices.c', 'placement/displace.c', 'placement/fared.c', 'placement/fragment.c', 'placement/hold.c', 'placement/place.c', 'placement/rank.c', 'placement/room.c', 'placement/removal.c', 'placement/runs.c', 'placement/tags.c',
         'placement/spare.c', 'placement/surplus.c', 'placement/trial.c', 'placement/vacancy.c', 'placement/waiting.c', 'placement/what_if.c', 'placement/what_if_apply.c',
+        'flags/flag_reports.c', 'flags/flag_requests.c', 'flags/flag_trials.c',
         'host/adopt.c', 'host/admission.c', 'host/arrival.c', 'host/disk_limit.c', 'host/displacing.c', 'host/draining.c', 'host/exits.c', 'host/fetching.c', 'host/folders.c', 'host/handing.c', 'host/health.c', 'host/host.c', 'host/launch.c', 'host/lifecycle.c', 'host/lease.c', 'host/mesh_trust.c', 'host/local.c', 'host/mesh_use.c', 'host/host_order.c', 'host/ports.c',
         'host/rebind.c', 'host/rendering.c', 'host/restart.c', 'host/run_here.c', 'host/rolling.c', 'host/sole.c', 'host/yield.c',
         'keys/forwarding.c', 'keys/acceptor.c', 'keys/claiming.c', 'keys/grants.c', 'keys/joining.c', 'keys/proposer.c', 'keys/proposer_decide.c', 'keys/keyfeed.c',
@@ -29,10 +30,10 @@ kith_control = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: pure_args,
-    dependencies: [kith_state_dep, kith_graph_dep, kith_trust_dep, kith_calendar_dep],
+    dependencies: [kith_state_dep, kith_flags_dep, kith_graph_dep, kith_trust_dep, kith_calendar_dep],
 )
 kith_control_dep = declare_dependency(
     link_with: kith_control,
     include_directories: kith_inc,
-    dependencies: [kith_state_dep, kith_graph_dep, kith_trust_dep, kith_calendar_dep],
+    dependencies: [kith_state_dep, kith_flags_dep, kith_graph_dep, kith_trust_dep, kith_calendar_dep],
 )

@@ -1,6 +1,7 @@
 #include "http/directory.h"
 
 #include "base/mem.h"
+#include "flags/flag_words.h"
 #include "http/directory_internal.h"
 #include "http/member_same.h"
 #include "wire/shown.h"
@@ -465,7 +466,8 @@ void directory_tell(struct directory *d, const struct effect_lookup *e)
     for (uint32_t i = 0; i < e->members_n; i++)
         (e->members[i].foreign ? tell_host : tell_member)(d, &e->members[i]);
     for (uint32_t i = 0; i < e->services_n; i++)
-        if (!bytes_equal_str(e->services[i].space, LOOKUP_QUERIES))
+        if (!bytes_equal_str(e->services[i].space, LOOKUP_QUERIES) &&
+            !bytes_equal_str(e->services[i].space, FLAG_SPACE))
             tell_service(d, &e->services[i]);
     if (e->whole) {
         drop_untold(d);

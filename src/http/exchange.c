@@ -82,7 +82,8 @@ static void finish(struct exchange *x)
     struct answer *a = &x->answer;
 
     indent(x);
-    if (!x->tagged || x->state != EXCHANGE_READY || a->status != 200 || x->method != METHOD_GET)
+    if (!x->tagged || x->state != EXCHANGE_READY || a->status != 200 ||
+        (x->method != METHOD_GET && x->match.route->effect != ROUTE_READS))
         return;
     if (!a->tag)
         a->tag = a->about && !a->fleeting ? a->index : hash_of(buf_bytes(&a->body));

@@ -48,12 +48,14 @@
 
 struct messages;
 struct happenings;
+struct held;
 
 struct hub { /* what all exchanges share; the HTTP thread's */
     struct directory directory;
     struct key_cache key_cache;
     struct event_list events;
     struct cache cache;
+    struct held *held;             /* the lookup file (client/held.h) */
     struct messages *messages;     /* streams of them (messages.h) */
     struct happenings *happenings; /* what happens (happenings.h) */
     struct ulid self;

@@ -150,7 +150,8 @@ struct http *http_open(const struct http_config *config, struct buf *why)
     buf_printf(&path, "%s/" LOOKUP_FILE_NAME, config->lookups);
     h->held = held_new(buf_cstr(&path));
     buf_deinit(&path);
-    h->hub = (struct hub){.self = config->self,
+    h->hub = (struct hub){.held = h->held,
+                          .self = config->self,
                           .name = config->name,
                           .address = server_address(config->addresses[0]),
                           .version = config->version,

@@ -78,6 +78,14 @@ void native_realm(struct exchange *x);
 void native_put_realm(struct exchange *x);
 void native_drop_realm(struct exchange *x);
 void native_take_realm(struct exchange *x);
+void native_flags(struct exchange *x);
+void native_flag(struct exchange *x);
+void native_put_flags(struct exchange *x); /* a file, as `kith flag apply` takes it; `anew` */
+void native_drop_flag(struct exchange *x);
+void native_report_flag(struct exchange *x); /* one report, or a list */
+void native_flag_value(struct exchange *x);  /* `user`, `service`; out of the lookup file */
+void native_ofrep_flag(struct exchange *x);  /* the same for OpenFeature's clients */
+void native_ofrep_flags(struct exchange *x);
 void native_jobs(struct exchange *x);
 void native_job(struct exchange *x);
 void native_run_job(struct exchange *x);

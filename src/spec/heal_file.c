@@ -1,6 +1,7 @@
 #include "spec/heal_file.h"
 
 #include "spec/map_file.h"
+#include "spec/units.h"
 #include "spec/yaml_write.h"
 
 #define BUDGET    20
@@ -197,17 +198,6 @@ static const char *name_of(const struct schema_choice *all, uint32_t value)
     return "unknown";
 }
 
-/* To the millisecond, as it is read again. */
-static void write_time(struct buf *out, uint32_t ms)
-{
-    if (ms % 60000 == 0)
-        buf_printf(out, "%um", ms / 60000);
-    else if (ms % 1000 == 0)
-        buf_printf(out, "%us", ms / 1000);
-    else
-        buf_printf(out, "%ums", ms);
-}
-
 static void write_flow(struct buf *out, const struct heal_flow *f)
 {
     buf_str(out, "  - name: ");
@@ -222,16 +212,16 @@ static void write_flow(struct buf *out, const struct heal_flow *f)
         buf_printf(out, "\n    when: %s", name_of(troubles, f->trouble));
     if (f->for_ms) {
         buf_str(out, "\n    for: ");
-        write_time(out, f->for_ms);
+        units_print_ms(out, f->for_ms);
     }
     buf_str(out, "\n    steps:\n");
     for (uint32_t i = 0; i < f->steps_n; i++) {
         buf_printf(out, "      - {do: %s, within: ", name_of(actions, f->steps[i].action));
-        write_time(out, f->steps[i].within_ms);
+        units_print_ms(out, f->steps[i].within_ms);
         buf_str(out, "}\n");
     }
     buf_printf(out, "    budget: %u\n    per: ", f->budget);
-    write_time(out, f->per_ms);
+    units_print_ms(out, f->per_ms);
     buf_byte(out, '\n');
 }
 

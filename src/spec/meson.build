@@ -16,7 +16,7 @@ kith_spec = static_library(
         'container_keys.c',
         'errors.c',
         'spec_load.c',
-        'file_keys.c', 'function_keys.c', 'secret_keys.c',
+        'file_keys.c', 'flag_file.c', 'flag_text.c', 'function_keys.c', 'secret_keys.c',
         'job_keys.c',
         'mesh_keys.c',
         'scenario.c',
@@ -34,10 +34,10 @@ kith_spec = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_wire_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
+    dependencies: [kith_wire_dep, kith_flags_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
 )
 kith_spec_dep = declare_dependency(
     link_with: kith_spec,
     include_directories: kith_inc,
-    dependencies: [kith_wire_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
+    dependencies: [kith_wire_dep, kith_flags_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
 )

@@ -255,3 +255,13 @@ void units_print_share(struct buf *out, uint32_t ppm)
         buf_printf(out, ".%0*u", digits, (unsigned)decimals);
     buf_str(out, " %");
 }
+
+void units_print_ms(struct buf *out, uint32_t ms)
+{
+    if (ms % 60000 == 0)
+        buf_printf(out, "%um", ms / 60000);
+    else if (ms % 1000 == 0)
+        buf_printf(out, "%us", ms / 1000);
+    else
+        buf_printf(out, "%ums", ms);
+}

@@ -54,6 +54,7 @@ struct members;
 #define FEATURE_BRIDGES  2 /* tables bridge, remote and bridge_state */
 #define FEATURE_SCALE    2 /* scale, message tell_demand */
 #define FEATURE_RELAYS   3 /* gateways hand calls on */
+#define FEATURE_FLAGS    3 /* tables flag and flag_tally */
 #define FEATURE_BUS      3 /* messages, ${messages.WHAT} */
 #define FEATURE_SECRETS  3 /* secrets, tables secret and sealing_key */
 #define FEATURE_REALMS   3 /* table realm */

@@ -1,6 +1,7 @@
 #include "store/lookup_file.h"
 
 #include "base/mem.h"
+#include "flags/flag_words.h"
 #include "store/lock.h"
 #include "store/lookup_clock.h"
 #include "store/lookup_read.h"
@@ -331,7 +332,7 @@ static int put_whole(struct lookup_file *f, const struct lookup_service *service
 
 /* Readers of all look for the row WHOLE first, and then at the service's own: each moment one of the two is what the
  * service was, or is. */
-int lookup_file_put(struct lookup_file *f, const struct lookup_service *service)
+static int put_service(struct lookup_file *f, const struct lookup_service *service)
 {
     struct lookup_service none = {.space = service->space, .name = service->name, .gone = true};
     bool is_all = lookup_pack_is_all(service);
@@ -340,6 +341,14 @@ int lookup_file_put(struct lookup_file *f, const struct lookup_service *service)
     if (r)
         return r;
     return is_all ? put_whole(f, &none) : put_own_row(f, service);
+}
+
+int lookup_file_put(struct lookup_file *f, const struct lookup_service *service)
+{
+    if (!bytes_equal_str(service->space, FLAG_SPACE))
+        return put_service(f, service);
+    lookup_pack_flag(&f->pack, service);
+    return put_row(f);
 }
 
 /* ---- members ---- */

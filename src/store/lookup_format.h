@@ -94,7 +94,7 @@ enum lookup_endpoint_words {
 };
 
 /*
- * Rows of three further kinds are for those who show more than where services answer: HTTP, DNS. They have the flag
+ * Rows of further kinds are for those who want more than where services answer: HTTP, DNS, flags. They have the flag
  * OTHER, and what no namespace begins with in place of one, so that whoever looks services up never comes upon them.
  * Nobody sleeps on their words.
  *
@@ -105,6 +105,8 @@ enum lookup_endpoint_words {
  *   MEMBER, the 16 bytes of its ULID: a host of the cluster, in the words of lookup_member_words.
  *
  *   NAMED, the name of members: their ULIDs, two words each.
+ *
+ *   FLAG_SPACE, the name of a feature flag: the words of flags/flag_words.h.
  *
  * A span is one word: where something begins, in words from the row's start (32 bits), and how many bytes it has, or
  * items (32). Items are texts, each a word with its length, then text; or pairs, each a word with the lengths of key

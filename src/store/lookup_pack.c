@@ -318,6 +318,17 @@ void lookup_pack_named(struct lookup_pack *p, struct bytes name, const struct ul
     end(p, 0);
 }
 
+/* ---- feature flags ---- */
+
+void lookup_pack_flag(struct lookup_pack *p, const struct lookup_service *flag)
+{
+    begin(p, flag->space, cut(flag->name, LOOKUP_NAME_MAX),
+          LOOKUP_ROW_OTHER | (flag->gone ? LOOKUP_ROW_GONE : 0));
+    if (flag->meta_n)
+        add_text(p, flag->meta[0].value);
+    end(p, 0);
+}
+
 /* ---- rows ---- */
 
 struct lookup_name lookup_pack_name(const struct lookup_pack *p)

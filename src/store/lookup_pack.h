@@ -30,6 +30,9 @@ void lookup_pack_member(struct lookup_pack *p, const struct lookup_member *membe
 void lookup_pack_named(struct lookup_pack *p, struct bytes name, const struct ulid *ids,
                        uint32_t ids_n);
 
+/* The row of a feature flag, which is told as a service of the namespace FLAG_SPACE. */
+void lookup_pack_flag(struct lookup_pack *p, const struct lookup_service *flag);
+
 /* What it is found by; the texts stay in the pack. */
 struct lookup_name lookup_pack_name(const struct lookup_pack *p);
 void lookup_pack_stamp(struct lookup_pack *p, uint64_t stamp);

@@ -56,6 +56,7 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_JOBS:
     case WIRE_GET_SESSIONS:
     case WIRE_GET_HISTORY:
+    case WIRE_GET_FLAGS:
     case WIRE_GET_QUERIES:
     case WIRE_GET_ALERTS:
     case WIRE_GET_BRIDGES:
@@ -101,6 +102,8 @@ static enum authority_verb verb_of(enum wire_kind kind)
         return AUTHORITY_APPLY;
     case WIRE_CHANGE:
     case WIRE_MARK_ALERT:
+    case WIRE_PUT_FLAGS:
+    case WIRE_DROP_FLAG:
     case WIRE_RUN_JOB:
     case WIRE_PROBE_BRIDGE: /* hosts of both clusters are made to connect */
     case WIRE_CHECK_NOW:    /* it runs a program, and what is found changes what others see */
@@ -113,6 +116,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_REPORT_ENDPOINT:
     case WIRE_CHECK_ENDPOINT:
     case WIRE_MAINTAIN:
+    case WIRE_REPORT_FLAG:
     case WIRE_GIVE_FIGURES:
     case WIRE_PUT_QUERY:
     case WIRE_DROP_QUERY:

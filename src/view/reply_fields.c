@@ -2,6 +2,7 @@
 
 #include "base/duration.h"
 #include "view/bridge_fields.h"
+#include "view/flag_fields.h"
 #include "view/heal_fields.h"
 #include "view/job_fields.h"
 #include "view/safe.h"
@@ -468,6 +469,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_CONFLICT_LIST, .list = "conflicts", .columns = &conflict_columns},
     {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
     {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},
+    {.kind = WIRE_FLAG_LIST, .list = "flags", .columns = &flag_columns},
     {.kind = WIRE_JOB_LIST, .list = "jobs", .columns = &job_columns},
     {.kind = WIRE_JOB_BEGUN, .columns = &job_begun_columns},
     {.kind = WIRE_SESSION_LIST, .list = "sessions", .columns = &session_columns},

@@ -5,6 +5,7 @@
 #include "wire/codec.h"
 #include "wire/gen/client.h"
 #include "wire/gen/envelope.h"
+#include "wire/gen/flag.h"
 #include "wire/gen/heal.h"
 #include "wire/gen/history.h"
 #include "wire/gen/key.h"

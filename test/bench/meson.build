@@ -20,6 +20,15 @@ executable(
 )
 
 executable(
+    'bench-flags',
+    'bench_flags.c',
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: libkith_dep,
+    build_by_default: false,
+)
+
+executable(
     'bench-watch',
     'bench_watch.c',
     include_directories: kith_inc,

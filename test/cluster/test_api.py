@@ -626,6 +626,19 @@ def alerts_are_listed_and_silenced(cluster):
     expect("ended", call(here, "DELETE", "/silences/" + silence["id"])[0], 200)
 
 
+def flags_are_put_and_read(cluster):
+    """A file of flags by PUT, a user's value, and reports."""
+    peer = cluster.peers[0]
+    flag = {"name": "x", "value": 1, "rules": [{"users": ["u1"], "value": 2}], "rollout": {"value": 3}}
+    expect("put", call(peer, "PUT", "/flags", {"flags": [flag]})[0], 200)
+    wait("its value", lambda: get(peer, "/flags/x/value?user=u1")["value"] == 2, 10)
+    expect("as kith shows it", get(peer, "/flags"), peer.ask("flag", "list"))
+    expect("its trial", get(peer, "/flags/x")["trial"]["percent"], 5)
+    expect("reported", call(peer, "POST", "/flags/x/reports", {"user": "u2", "took_ms": 1.5})[0], 200)
+    expect("a misspelt report", call(peer, "POST", "/flags/x/reports", [{"user": "u2", "error": True}])[0], 400)
+    expect("removed", call(peer, "DELETE", "/flags/x")[0], 200)
+
+
 def healing_is_switched_on_and_off(cluster):
     """Work flows by PUT are in effect everywhere, as kith shows them."""
     here, there = cluster.peers[0], cluster.peers[1]
@@ -714,6 +727,7 @@ def main():
             a_backup_is_written,
             sessions_are_listed_and_ended,
             alerts_are_listed_and_silenced,
+            flags_are_put_and_read,
             healing_is_switched_on_and_off,
             the_mesh_is_told,
             the_rest_of_the_document_was_asked,

@@ -1,5 +1,6 @@
 #include "control/endpoints/lookups.h"
 
+#include "control/catalog/flag_rows.h"
 #include "control/catalog/service_status.h"
 #include "control/common/context.h"
 #include "control/endpoints/checklist.h"
@@ -37,6 +38,7 @@ void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn
     NAMES_FOREACH(n, &c->catalog)
     lookup_changes_service(&l->changes, content_key(n));
     queries_touch_all(&l->changes, t);
+    flag_rows_touch_all(&l->changes, t->state);
     remotes_touch_all(&l->changes, t);
     registrations_touch_all(ep);
     for (m = members_first(c->catalog.members); m; m = members_next(c->catalog.members, m))
@@ -401,6 +403,8 @@ static bool take_services(struct endpoint_set *ep, struct context *c, const stru
             (struct lookup_service){.space = bytes_str(LOOKUPS_SPACE), .name = n->name};
         if (queries_has(n->name))
             queries_fill(t, &list[e->services_n], mem);
+        else if (flag_rows_has(n->name))
+            flag_rows_fill(t->state, node_name(&c->catalog, &c->self), &list[e->services_n], mem);
         else if (!remotes_fill(t, &list[e->services_n], mem)) {
             fill(ep, c, s, &list[e->services_n], mem);
             failover_fill(ep, c, t, &list[e->services_n], mem);

@@ -13,6 +13,7 @@
 #include "control/control_internal.h"
 #include "control/endpoints/queries.h"
 #include "control/endpoints/registrar.h"
+#include "control/flags/flag_requests.h"
 #include "control/healing/heal_requests.h"
 #include "control/host/handing.h"
 #include "control/host/yield.h"
@@ -382,12 +383,24 @@ static bool receive_healing(struct control *c, struct turn *t, const struct inco
     return true;
 }
 
+static bool receive_flags(struct control *c, struct turn *t, const struct incoming *in)
+{
+    uint32_t kind = in->envelope->kind;
+
+    if (kind < WIRE_PUT_FLAGS || kind > WIRE_REPORT_FLAG || kind == WIRE_FLAG_LIST)
+        return false;
+    if (allowed(t, in, authority_verb_of(kind), (struct bytes){0}))
+        flag_requests_receive(&c->flag_reports, &c->context, t, in);
+    return true;
+}
+
 bool request_receive(struct control *c, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
 
     if (receive_question(c, t, in) || receive_peer(c, t, in) || receive_registration(c, t, in) ||
-        receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in))
+        receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
+        receive_flags(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:

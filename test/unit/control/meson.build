@@ -3,6 +3,7 @@ unit_modules = [
     'bridges/gateways',
     'catalog/bus', 'catalog/catalog', 'catalog/mesh_addresses', 'catalog/slots_due', 'catalog/values',
     'bus/bus_start',
+    'flags/flag_trials',
     'common/confirm', 'common/hostaddr',
     'endpoints/checklist', 'endpoints/check_ttl', 'endpoints/checkrun', 'endpoints/checktarget', 'endpoints/lookups', 'endpoints/maintenance', 'endpoints/mesh_trials', 'endpoints/queries',
     'endpoints/registration',

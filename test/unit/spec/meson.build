@@ -3,6 +3,7 @@ unit_modules = [
     'compose',
     'config',
     'errors',
+    'flag_file',
     'function_keys',
     'spec_load',
     'scale_keys',

@@ -1,0 +1,21 @@
+#ifndef KITH_FLAGS_FLAG_PACK_H
+#define KITH_FLAGS_FLAG_PACK_H
+/*
+ * A flag as one host has it (flag_words.h): without the rules that are for other hosts, and with the share that its
+ * trial has reached. The flag is one that flag_check() has nothing against.
+ */
+#include "flags/flag_words.h"
+#include "wire/gen/flag.h"
+
+/* In mem. */
+struct flag_words flag_pack(const struct flag_spec *spec, const struct flag_progress *progress,
+                            struct bytes host, struct arena *mem);
+
+bool flag_is_experiment(const struct flag_spec *spec);
+/* How many values its trial compares; 0: it has no trial. */
+uint32_t flag_arms(const struct flag_spec *spec);
+const struct flag_value *flag_arm_value(const struct flag_spec *spec, uint32_t arm);
+/* The share of users at this step, in millionths. */
+uint32_t flag_step_ppm(const struct flag_spec *spec, uint32_t step);
+
+#endif

@@ -1,0 +1,20 @@
+#ifndef KITH_VIEW_FLAG_OUTCOME_H
+#define KITH_VIEW_FLAG_OUTCOME_H
+/*
+ * What the scores of an experiment say: the difference of two means with its 95 % confidence interval, by Welch's
+ * standard error. It assumes one score for each user, and one look at a time that was chosen beforehand.
+ */
+#include "wire/gen/flag.h"
+
+#define FLAG_OUTCOME_SCORES 30u /* of each value: with fewer the mean is too far from normal */
+
+struct flag_outcome {
+    double difference, low, high;
+};
+
+double flag_outcome_mean(const struct flag_arm *arm); /* it has scores */
+/* False: there are too few scores, or none differ. */
+bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *beside,
+                  struct flag_outcome *ret);
+
+#endif

@@ -1,0 +1,1 @@
+unit_modules = ['flag_guard', 'flag_words']
