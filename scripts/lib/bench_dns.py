@@ -163,9 +163,9 @@ def number(text, what):
     return float(found.group(1))
 
 
-def rate(addr, queries):
+def rate(addr, queries, seconds=SECONDS):
     """Answers a second, with up to 200 queries on their way; none may fail."""
-    text = dnsperf(addr, queries, "-l", SECONDS, "-q", "200")
+    text = dnsperf(addr, queries, "-l", seconds, "-q", "200")
     if "NOERROR %d (100.00%%)" % number(text, "Queries completed") not in text:
         raise Failed("not all answers were good: %s" % text)
     return number(text, "Queries per second")

@@ -142,14 +142,14 @@ class Figures:
         self.p50_us, self.p99_us = (in_us(re.search(r"^ +%d%% +(\S+)$" % q, text, re.M).group(1)) for q in (50, 99))
 
 
-def wrk(side, connections):
+def wrk(side, connections, seconds=SECONDS):
     """One run."""
     with tempfile.NamedTemporaryFile("w", suffix=".lua") as file:
         file.write(side.script or "")
         file.flush()
         words = ["-s", file.name] if side.script else []
         before = procfs.cpu_seconds(side.pid)
-        done = subprocess.run(["wrk", "-t", "1", "-c", str(connections), "-d", "%ds" % SECONDS, "--latency", *words, side.where],
+        done = subprocess.run(["wrk", "-t", "1", "-c", str(connections), "-d", "%ds" % seconds, "--latency", *words, side.where],
                               capture_output=True, text=True, check=False, timeout=60)
         took = procfs.cpu_seconds(side.pid) - before
     if done.returncode != 0:

@@ -27,9 +27,9 @@ def program():
     return os.path.join(os.environ.get("KITH_BUILD") or os.path.join(ROOT, "build"), "test/bench/bench-register")
 
 
-def run(kind, where, clients):
+def run(kind, where, clients, seconds=SECONDS):
     """The program's figures; it fails when one registration does."""
-    done = subprocess.run([program(), kind, where, str(clients), str(SECONDS)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+    done = subprocess.run([program(), kind, where, str(clients), str(seconds)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           text=True, check=False, timeout=60 + 10 * SECONDS)
     if done.returncode != 0:
         raise Failed("bench-register %s %d ended with status %d" % (kind, clients, done.returncode))

@@ -33,6 +33,14 @@ configure() {
     mv "$configure_list.new" "$configure_list"
 }
 
+# The programs of the release before, in build/released/build.
+build_released() {
+    if [ ! -e "$root/build/released" ]; then
+        git -C "$root" worktree add -q -f --detach "$root/build/released" "$(cat "$root/test/compat/released")"
+    fi
+    "$root/build/released/scripts/build" kithd kith kith-run
+}
+
 # run_quietly LOG COMMAND...: shows the log only when the command fails.
 run_quietly() {
     run_log=$1
