@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith_beside.h"
+#include "spec/encoding.h"
 #include "spec/spec_load.h"
 #include "store/file.h"
 
@@ -66,6 +67,7 @@ static int read_text(struct buf *ret, const char *path)
         return kith_failed("there is no file %s", path);
     if (r == FILE_TOO_LONG)
         return kith_failed("%s is longer than 8 MiB: split it", path);
+    encoding_make_plain(ret);
     return r ? kith_failed("cannot read %s: %s", path, strerror(-r)) : KITH_DONE;
 }
 

@@ -1,6 +1,7 @@
 /* `kith import compose`: a Compose file as a service file. */
 #include "cmd/kith.h"
 #include "spec/compose_text.h"
+#include "spec/encoding.h"
 #include "spec/service_file.h"
 #include "spec/service_write.h"
 #include "store/file.h"
@@ -35,10 +36,18 @@ static const char *find_variable(void *arg, const char *name)
     return own;
 }
 
+static bool read_text(struct buf *ret, const char *path)
+{
+    bool read = file_read(ret, path, FILE_MAX_BYTES) == 0;
+
+    encoding_make_plain(ret);
+    return read;
+}
+
 static bool read_beside(void *arg, const char *path, struct buf *ret)
 {
     (void)arg;
-    return file_read(ret, path, FILE_MAX_BYTES) == 0;
+    return read_text(ret, path);
 }
 
 static bool find_folder(struct beside *b, const char *path)
@@ -56,7 +65,7 @@ static void read_variables(struct beside *b, const struct compose_world *world)
     struct compose_text t = {.world = world, .mem = b->mem};
     struct buf text = {0};
 
-    if (file_read(&text, arena_printf(b->mem, "%s/.env", b->folder), FILE_MAX_BYTES) == 0) {
+    if (read_text(&text, arena_printf(b->mem, "%s/.env", b->folder))) {
         struct bytes rest = arena_bytes(b->mem, buf_bytes(&text));
 
         while (b->variables_n < VARIABLES_MAX &&
@@ -109,8 +118,7 @@ int kith_import_compose(struct kith *k)
     struct buf text = {0}, report = {0};
     struct compose compose;
 
-    if (!find_folder(&b, path) ||
-        file_read(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path, FILE_MAX_BYTES)) {
+    if (!find_folder(&b, path) || !read_text(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path)) {
         buf_deinit(&text);
         return kith_failed("cannot read %s", path);
     }

@@ -1,6 +1,7 @@
 #include "native/native_ask.h"
 
 #include "native/message.h"
+#include "spec/encoding.h"
 #include "view/reply_fields.h"
 #include "wire/frame.h"
 
@@ -142,6 +143,7 @@ bool native_file(struct exchange *x, spec_reader *reader, void *ret)
     struct spec_errors errors;
     struct buf report = {0};
 
+    encoding_make_plain(&x->body);
     spec_errors_init(&errors, "body", buf_bytes(&x->body), &x->mem);
     int r = reader(ret, buf_bytes(&x->body), &x->mem, &errors);
 

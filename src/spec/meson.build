@@ -14,7 +14,7 @@ kith_spec = static_library(
         'compose_service.c',
         'compose_text.c',
         'container_keys.c',
-        'errors.c',
+        'encoding.c', 'errors.c',
         'spec_load.c',
         'file_keys.c', 'flag_file.c', 'flag_text.c', 'function_keys.c', 'secret_keys.c',
         'job_keys.c',

@@ -1,5 +1,6 @@
 #include "spec/spec_load.h"
 
+#include "spec/encoding.h"
 #include "spec/yaml.h"
 
 #include <errno.h>
@@ -39,6 +40,7 @@ int spec_load(const char *path, struct buf *out, struct arena *mem, struct spec_
     result = read_all(file, out, errors);
     if (!standard)
         fclose(file);
+    encoding_make_plain(out);
     errors->text = buf_bytes(out);
     return result;
 }

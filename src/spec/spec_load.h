@@ -4,7 +4,7 @@
 #include "spec/errors.h"
 
 /*
- * Reads the file, or standard input for "-", to the end of `out`, and prepares `errors` for what is
+ * Reads the file, or standard input for "-", into `out` as UTF-8 (encoding.h), and prepares `errors` for what is
  * read from it; path, `out` and `mem` are borrowed by `errors`. 0, or SPEC_BAD: it cannot be read, is
  * no file or larger than any spec may be; `errors` says which.
  */

@@ -3,6 +3,7 @@
 #include "spec/alert_file.h"
 #include "spec/compose.h"
 #include "spec/config.h"
+#include "spec/encoding.h"
 #include "spec/scenario.h"
 #include "spec/service_file.h"
 #include "spec/service_write.h"
@@ -110,7 +111,12 @@ static void read_others(struct bytes text)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    read_services(bytes_of(data, size));
+    struct buf plain = {0};
+
+    buf_append(&plain, data, size);
+    encoding_make_plain(&plain);
+    read_services(buf_bytes(&plain));
+    buf_deinit(&plain);
     read_alerts(bytes_of(data, size));
     read_compose(bytes_of(data, size));
     read_others(bytes_of(data, size));

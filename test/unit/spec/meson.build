@@ -1,7 +1,7 @@
 unit_modules = [
     'alert_file', 'heal_file', 'residency_file', 'rule_file',
     'compose',
-    'config',
+    'config', 'encoding',
     'errors',
     'flag_file',
     'function_keys',
