@@ -8,4 +8,5 @@ run: {exec: [redis-server, --bind, "${addr}", --port, "${port.redis}", --dir, "$
 ports: {redis: auto}
 check: {tcp: redis, every: 1s, timeout: 500ms}
 resources: {memory: 320MiB}
+partition: quorum    # never two: after a cut the older one would bring back values that were changed meanwhile
 data: cache    # written when it ends, so that it starts warm on the same host; elsewhere with nothing
