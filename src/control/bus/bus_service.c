@@ -4,6 +4,9 @@
 
 #define SIGNAL_HUP 1
 
+/* A server that found its disk full keeps no messages until it starts again. Long enough to read a full store. */
+#define UNHEALTHY_MS 120000
+
 /* One server's messages and a group's lie apart: a server of a group that brought older ones with it would show them
  * until another one leads. */
 #define ALONE    "alone"
@@ -145,7 +148,10 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors
                   .timeout_ms = 500,
                   .fail = 10,
                   .pass = 1},
-        .restart = {.backoff_ms = backoff_ms, .backoff_ms_n = COUNT(backoff_ms), .per_ms = 600000},
+        .restart = {.backoff_ms = backoff_ms,
+                    .backoff_ms_n = COUNT(backoff_ms),
+                    .per_ms = 600000,
+                    .unhealthy_ms = UNHEALTHY_MS},
         .stop = {.grace_ms = 60000},
         .before_start = {.argv = servers > 1 ? prepare_together : prepare_alone,
                          .argv_n = COUNT(prepare_alone)},
