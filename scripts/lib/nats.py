@@ -146,6 +146,11 @@ class Nats:
     def publish(self, subject: str, payload: bytes, reply: str = "", times: int = 1) -> None:
         self._send(b"PUB %s %s%d\r\n%s\r\n" % (subject.encode(), reply.encode() + b" " if reply else b"", len(payload), payload) * times)
 
+    def publish_once(self, subject: str, payload: bytes, reply: str, id_: str) -> None:
+        """A stream keeps one message of an id, however often it is sent within the stream's window."""
+        head = b"NATS/1.0\r\nNats-Msg-Id: %s\r\n\r\n" % id_.encode()
+        self._send(b"HPUB %s %s %d %d\r\n%s%s\r\n" % (subject.encode(), reply.encode(), len(head), len(head) + len(payload), head, payload))
+
     def next(self) -> Message:
         while not self.got:
             self._take()

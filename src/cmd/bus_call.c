@@ -7,6 +7,7 @@
 #include "cmd/kith_ask.h"
 #include "cmd/kith_object.h"
 #include "control/catalog/bus.h" /* BUS_ALIVE */
+#include "spec/encoding.h"
 #include "store/file.h"
 #include "view/view_yaml.h"
 
@@ -103,6 +104,25 @@ static bool may_repeat(const struct caller *c, const char *function)
     return known && (known->spec.pure || known->spec.idempotent);
 }
 
+/* When a call that is out counts as lost. */
+struct watch {
+    kith_time lost_us;
+    kith_time patience_us; /* for a first word of it */
+};
+
+/* Of a call that has just been sent, at first with a zeroed watch. Nobody may take it up, since servers hand requests
+ * to a host that has fallen silent, too; or who does never says so, and is slow: hence ever more patience. */
+static void watch_sent(struct watch *w, const struct caller *c, const char *function)
+{
+    w->patience_us = w->patience_us ? 2 * w->patience_us : SILENT_US;
+    w->lost_us = may_repeat(c, function) ? ask_now() + w->patience_us : KITH_NEVER;
+}
+
+static void watch_heard(struct watch *w, kith_time now_us)
+{
+    *w = (struct watch){.lost_us = now_us + SILENT_US};
+}
+
 /* Why it is no result; false: it is one. */
 static bool is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
                        struct buf *why)
@@ -140,6 +160,7 @@ static int read_input(struct buf *ret, const char *path)
 
     if (r == FILE_TOO_LONG)
         return kith_failed("%s is longer than 8 MiB", path);
+    encoding_make_plain(ret);
     return r ? kith_failed("cannot read %s", path) : KITH_DONE;
 }
 
@@ -161,21 +182,22 @@ static int request(struct caller *c, const char *function, const char *text, str
                    bool *gone)
 {
     uint64_t token = ++c->tokens, found;
-    kith_time heard_us = 0;
+    struct watch w = {0};
 
     post(c, function, text, token);
+    watch_sent(&w, c, function);
     for (;;) {
-        kith_time until_us =
-            heard_us ? kith_time_min(c->until_us, heard_us + SILENT_US) : c->until_us;
-        int r = nats_next(c->bus.nats, f, until_us);
+        int r = nats_next(c->bus.nats, f, kith_time_min(c->until_us, w.lost_us));
 
-        *gone = r == NATS_LATE && until_us < c->until_us;
-        if (*gone && may_repeat(c, function))
-            return request(c, function, text, f, gone);
-        if (r || (nats_token(c->bus.nats, f, &found) && found == token))
+        *gone = r == NATS_LATE && w.lost_us < c->until_us;
+        if (*gone && may_repeat(c, function)) {
+            post(c, function, text, token);
+            watch_sent(&w, c, function);
+        } else if (r || (nats_token(c->bus.nats, f, &found) && found == token)) {
             return r;
-        if (is_alive(c, f, &found) && found == token)
-            heard_us = ask_now();
+        } else if (is_alive(c, f, &found) && found == token) {
+            watch_heard(&w, ask_now());
+        }
     }
 }
 
@@ -263,7 +285,7 @@ struct many {
     struct call_graph *graph;
     struct call_cache *cache;
     struct call_step steps[CALL_GRAPH_MAX]; /* by number: what was asked */
-    kith_time heard_us[CALL_GRAPH_MAX];     /* that somebody works on it; 0: nothing yet */
+    struct watch watches[CALL_GRAPH_MAX];
     kith_time looked_us;
     size_t waiting;
     uint64_t tokens; /* of former requests: an answer to one of them may come still */
@@ -273,7 +295,7 @@ static void post_step(struct many *m, const struct call_step *s)
 {
     char *text = json_dumps(s->arguments, JSON_COMPACT | JSON_ENCODE_ANY);
 
-    m->heard_us[s->number] = 0;
+    watch_sent(&m->watches[s->number], &m->c, s->function);
     post(&m->c, s->function, text, m->tokens + s->number + 1);
     free(text);
 }
@@ -305,6 +327,7 @@ static void make(struct many *m, const struct call_step *s)
         take_result(m, s, result);
     } else {
         m->steps[s->number] = *s;
+        m->watches[s->number] = (struct watch){0};
         m->waiting++;
         post_step(m, s);
     }
@@ -347,7 +370,7 @@ static void look_for_silent(struct many *m, kith_time now_us)
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++) {
         struct call_step *s = &m->steps[i];
 
-        if (!s->function || !m->heard_us[i] || now_us - m->heard_us[i] < SILENT_US)
+        if (!s->function || now_us < m->watches[i].lost_us)
             continue;
         if (may_repeat(&m->c, s->function)) {
             post_step(m, s);
@@ -370,7 +393,7 @@ static void take_frame(struct many *m, const struct nats_frame *f, kith_time now
     if (answers)
         take(m, &m->steps[token - m->tokens - 1], f);
     else
-        m->heard_us[token - m->tokens - 1] = now_us;
+        watch_heard(&m->watches[token - m->tokens - 1], now_us);
 }
 
 static void run(struct many *m)

@@ -1,5 +1,6 @@
 /* Dead letters: what they need, and how people bring them back. bus_move.c moves them. */
-#include "cmd/bus_verbs.h"
+#include "cmd/bus_rule.h"
+#include "cmd/bus_sweep.h"
 #include "cmd/kith_ask.h"
 #include "control/catalog/bus.h"
 
@@ -128,6 +129,21 @@ int bus_dead_prepare(struct bus_link *b)
     return status ? status : bus_helper_apply(b->k, BUS_HELPER, "queue");
 }
 
+/* Until a connection is lost: whoever has started it starts it again. */
+static int move_and_sweep(struct kith *k, struct nats *const *links, bool several)
+{
+    struct sweep sweep = {0};
+
+    if (!several) {
+        bus_move(links, KITH_NEVER);
+    } else if (bus_open(&sweep.link, k) == KITH_DONE) {
+        while (sweep.link.nats && bus_move(links, ask_now() + SWEEP_EVERY))
+            sweep_queues(&sweep);
+    }
+    sweep_deinit(&sweep);
+    return kith_failed("the message bus is gone");
+}
+
 int bus_serve(struct kith *k)
 {
     struct bus_link links[BUS_LINKS] = {0};
@@ -140,11 +156,8 @@ int bus_serve(struct kith *k)
     }
     if (status == KITH_DONE)
         status = create_all(&links[0]);
-    if (status == KITH_DONE) {
-        bus_move(all);
-        status =
-            kith_failed("the message bus is gone"); /* whoever has started it starts it again */
-    }
+    if (status == KITH_DONE)
+        status = move_and_sweep(k, all, bus_replicas(&links[0]) > 1);
     for (size_t i = 0; i < BUS_LINKS; i++)
         bus_close(&links[i]);
     return status;
@@ -203,6 +216,12 @@ static int find_dead(struct bus_link *b, struct retry *t, const char *queue, siz
         if (!home.len)
             return kith_failed("dead letter %llu does not say where it was: it stays",
                                (unsigned long long)m.seq);
+        if (strcmp(queue, BUS_RULES) == 0 &&
+            bus_is_for_nobody(b, (struct nats_message){.subject = home}))
+            return kith_failed(
+                "dead letter %llu is for " BYTES_FMT
+                ", which no stream takes: it stays. A call of a rule cannot be made again from here, since its answer would go nowhere",
+                (unsigned long long)m.seq, BYTES_ARG(home));
         bus_headers_copy(&headers, m.headers);
         t->letters[*ret] = (struct bus_letter){
             .subject = home,

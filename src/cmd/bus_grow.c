@@ -6,39 +6,35 @@
  *    refused from then on, so nothing is acknowledged that the copy would not have.
  * 2. Its snapshot, with what consumers have done, is written to NAME.snapshot.
  * 3. Once all are on disk they are removed, and the service gets three servers.
- * 4. Each comes back on three servers with its own subjects. Its files go only then.
+ * 4. Each comes back with its own subjects, and its snapshot is called NAME.restored. Its files go when all three
+ *    servers have it.
  *
  * Whatever ends in between goes on when the same is said again.
  */
+#include "cmd/bus_grow.h"
+
 #include "base/subject.h"
-#include "cmd/bus_verbs.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_wait.h"
 #include "control/bus/bus_service.h"
+#include "control/catalog/alike.h"
 #include "control/catalog/bus.h"
 #include "store/file.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#define CHUNK     262144 /* bytes of a snapshot at once */
-#define PARKED    "kith-grow"
-#define WAIT_US   (60 * KITH_SEC) /* for the servers' next word on a snapshot */
-#define START_MS  120000
-#define LIST_PAGE 256
-
-static const char *path_of(struct buf *ret, const struct kith *k, const char *name, const char *end)
+const char *grow_path(struct buf *ret, const struct kith *k, const char *name, const char *end)
 {
     buf_reset(ret);
     buf_printf(ret, "%s/%s.%s", kith_word(k, 0), name, end);
     return buf_cstr(ret);
 }
 
-static int cannot(const char *what, const char *path, int error)
+int grow_cannot(const char *what, const char *path, int error)
 {
     return kith_failed("cannot %s %s: %s", what, path, strerror(error));
 }
@@ -51,17 +47,18 @@ static int park(struct bus_link *b, const char *name, const json_t *config)
     struct buf path = {0};
     int status = KITH_DONE;
 
-    if (access(path_of(&path, b->k, name, "json"), F_OK) != 0) {
+    if (access(grow_path(&path, b->k, name, "json"), F_OK) != 0) {
         char *text = json_dumps(config, JSON_INDENT(2));
         int r = file_write(buf_cstr(&path), bytes_str(text), 0600);
 
         free(text);
-        status = r ? cannot("write", buf_cstr(&path), -r) : KITH_DONE;
+        status = r ? grow_cannot("write", buf_cstr(&path), -r) : KITH_DONE;
     }
     if (status == KITH_DONE && json_array_size(json_object_get(config, "subjects"))) {
         json_t *parked = json_copy((json_t *)(uintptr_t)config);
 
-        json_object_set_new(parked, "subjects", json_pack("[o]", json_sprintf(PARKED ".%s", name)));
+        json_object_set_new(parked, "subjects",
+                            json_pack("[o]", json_sprintf(BUS_PARKED ".%s", name)));
         status = bus_do(b, "STREAM.UPDATE", name, parked);
     }
     buf_deinit(&path);
@@ -69,16 +66,16 @@ static int park(struct bus_link *b, const char *name, const json_t *config)
 }
 
 /* Chunks come one after the other, each wants an answer; an empty one is the end. */
-static int write_chunks(struct bus_link *b, FILE *file)
+static int write_chunks(struct bus_link *b, const char *subject, FILE *file)
 {
     struct nats_frame f;
 
     for (;;) {
-        int r = nats_next(b->nats, &f, ask_now() + WAIT_US);
+        int r = nats_next(b->nats, &f, ask_now() + GROW_WAIT_US);
 
         if (r)
             return bus_failed(b, r);
-        if (!bytes_equal_str(f.subject, nats_chunks(b->nats)))
+        if (!bytes_equal_str(f.subject, subject))
             continue; /* a late answer to something else */
         if (f.payload.len && fwrite(f.payload.data, 1, f.payload.len, file) != f.payload.len)
             return kith_failed("cannot write the snapshot: %s", strerror(errno));
@@ -86,34 +83,41 @@ static int write_chunks(struct bus_link *b, FILE *file)
             return fflush(file) == 0 && fsync(fileno(file)) == 0
                        ? KITH_DONE
                        : kith_failed("cannot write the snapshot: %s", strerror(errno));
-        r = nats_answer(b->nats, &f, ask_now() + WAIT_US);
+        r = nats_answer(b->nats, &f, ask_now() + GROW_WAIT_US);
         if (r)
             return bus_failed(b, r);
     }
 }
 
-static int save(struct bus_link *b, const char *name)
+static int save(struct bus_link *b, const char *name, const json_t *config)
 {
     struct buf temporary = {0}, path = {0};
     char what[160];
-    FILE *file = fopen(path_of(&temporary, b->k, name, "part"), "w");
-    int status = file ? KITH_DONE : cannot("write", buf_cstr(&temporary), errno);
+    FILE *file = fopen(grow_path(&temporary, b->k, name, "part"), "w");
+    int status = file ? KITH_DONE : grow_cannot("write", buf_cstr(&temporary), errno);
 
+    struct ulid id = ask_fresh_id();
+    char chunks[64];
+
+    (void)config;
+    /* Subscribed by its very name: servers wait 2 s for that, and a wildcard does not count. */
+    snprintf(chunks, sizeof(chunks), "_CHUNKS.%s", ulid_text(&id).s);
+    nats_subscribe(b->nats, chunks, "");
     snprintf(what, sizeof(what), "STREAM.SNAPSHOT.%s", name);
-    json_t *begun = file ? bus_ask(b, what,
-                                   json_pack("{s:s, s:i}", "deliver_subject", nats_chunks(b->nats),
-                                             "chunk_size", CHUNK))
-                         : NULL;
+    json_t *begun =
+        file ? bus_ask(b, what,
+                       json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK))
+             : NULL;
 
     if (status == KITH_DONE)
-        status = begun ? write_chunks(b, file) : KITH_FAILED;
+        status = begun ? write_chunks(b, chunks, file) : KITH_FAILED;
     json_decref(begun);
     if (file)
         fclose(file);
     if (status == KITH_DONE) {
-        int r = file_replace(buf_cstr(&temporary), path_of(&path, b->k, name, "snapshot"));
+        int r = file_replace(buf_cstr(&temporary), grow_path(&path, b->k, name, "snapshot"));
 
-        status = r ? cannot("write", buf_cstr(&path), -r) : KITH_DONE;
+        status = r ? grow_cannot("write", buf_cstr(&path), -r) : KITH_DONE;
     }
     buf_deinit(&temporary);
     buf_deinit(&path);
@@ -132,21 +136,11 @@ static bool names_a_file(struct bytes name)
 static int for_all(struct bus_link *b,
                    int (*act)(struct bus_link *b, const char *name, const json_t *config))
 {
-    json_t *all = json_array();
+    json_t *all = bus_list_streams(b);
     const json_t *info;
-    size_t i, n = LIST_PAGE;
-    int status = KITH_DONE;
+    size_t i;
+    int status = all ? KITH_DONE : KITH_FAILED;
 
-    while (status == KITH_DONE && n == LIST_PAGE) {
-        json_t *page = bus_ask(b, "STREAM.LIST",
-                               json_pack("{s:I}", "offset", (json_int_t)json_array_size(all)));
-
-        n = json_array_size(json_object_get(page, "streams"));
-        if (n)
-            json_array_extend(all, json_object_get(page, "streams"));
-        status = page ? KITH_DONE : KITH_FAILED;
-        json_decref(page);
-    }
     json_array_foreach(all, i, info)
     {
         const json_t *config = json_object_get(info, "config");
@@ -162,13 +156,6 @@ static int for_all(struct bus_link *b,
     return status;
 }
 
-static int save_one(struct bus_link *b, const char *name, const json_t *config)
-{
-    int status = park(b, name, config);
-
-    return status ? status : save(b, name);
-}
-
 static int remove_one(struct bus_link *b, const char *name, const json_t *config)
 {
     (void)config;
@@ -179,13 +166,13 @@ static int remove_one(struct bus_link *b, const char *name, const json_t *config
 static int unpark_one(struct bus_link *b, const char *name, const json_t *config)
 {
     struct buf path = {0};
-    json_t *former = json_load_file(path_of(&path, b->k, name, "json"), 0, NULL);
+    json_t *former = json_load_file(grow_path(&path, b->k, name, "json"), 0, NULL);
 
     (void)config;
     if (former && bus_do(b, "STREAM.UPDATE", name, former) == KITH_DONE) {
         unlink(buf_cstr(&path));
-        unlink(path_of(&path, b->k, name, "snapshot"));
-        unlink(path_of(&path, b->k, name, "part"));
+        unlink(grow_path(&path, b->k, name, "snapshot"));
+        unlink(grow_path(&path, b->k, name, "part"));
     }
     buf_deinit(&path);
     return KITH_DONE;
@@ -194,8 +181,10 @@ static int unpark_one(struct bus_link *b, const char *name, const json_t *config
 /* Nothing was removed yet: publishers need not wait until somebody has mended what is wrong. */
 static int save_all(struct bus_link *b)
 {
-    int status = for_all(b, save_one);
+    int status = for_all(b, park);
 
+    if (status == KITH_DONE)
+        status = for_all(b, save);
     if (status == KITH_DONE)
         return status;
     bus_close(b); /* it may be what is wrong */
@@ -248,6 +237,37 @@ static struct bytes joined(struct bytes conf, struct arena *mem)
                                   (const char *)at));
 }
 
+/* A service that is as Kith made it for one server becomes as Kith makes it for three, so that Kith goes on
+ * keeping it. */
+static bool replace_own(struct service_spec *spec)
+{
+    struct service_spec own;
+
+    for (unsigned doors = 0; doors <= BUS_DOORS; doors++) {
+        bus_service_fill(&own, 1, doors);
+        if (spec_same_process(spec, &own)) {
+            bus_service_fill(spec, BUS_SERVERS, doors);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* One that people have changed keeps that. */
+static void extend(struct service_spec *spec, struct arena *mem)
+{
+    struct file_spec *files = arena_array(mem, spec->files_n, sizeof(*files));
+
+    for (uint32_t i = 0; i < spec->files_n; i++) {
+        files[i] = spec->files[i];
+        if (bytes_equal_str(files[i].path, "nats.conf"))
+            files[i].text = joined(files[i].text, mem);
+    }
+    spec->files = files;
+    spec->count = BUS_SERVERS;
+    spec->apart = true;
+}
+
 static int convert(struct kith *k)
 {
     struct bytes name = bytes_str(BUS_SERVICE);
@@ -259,164 +279,15 @@ static int convert(struct kith *k)
     if (!all || !all->services_n || !all->services[0].spec)
         return status ? status : kith_failed("there is no service " BUS_SERVICE);
     struct service_spec spec = *all->services[0].spec;
-    struct file_spec *files = arena_array(&mem, spec.files_n, sizeof(*files));
 
-    for (uint32_t i = 0; i < spec.files_n; i++) {
-        files[i] = spec.files[i];
-        if (bytes_equal_str(files[i].path, "nats.conf"))
-            files[i].text = joined(files[i].text, &mem);
-    }
-    spec.files = files;
-    spec.count = BUS_SERVERS;
-    spec.apart = true;
+    if (!replace_own(&spec))
+        extend(&spec, &mem);
     struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
 
     if (ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         status = wait_for_services(k, &(struct wait){.names = &name, .names_n = 1, .version = true},
-                                   ask_now() + START_MS * KITH_MS);
+                                   ask_now() + GROW_START_MS * KITH_MS);
     arena_deinit(&mem);
-    return status;
-}
-
-/* ---- bringing back ---- */
-
-/* Whoever has found no stream may have made an empty one meanwhile: that makes room. */
-static int make_room(struct bus_link *b, const char *name)
-{
-    struct bus_refusal refusal;
-    char what[160];
-
-    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-    json_t *info = bus_try(b, what, NULL, &refusal);
-    json_int_t last =
-        json_integer_value(json_object_get(json_object_get(info, "state"), "last_seq"));
-
-    json_decref(info);
-    if (!info)
-        return refusal.code == 404
-                   ? KITH_DONE
-                   : kith_failed("%s: the message bus does not say what it has", name);
-    return last ? kith_failed(
-                      "%s was made anew meanwhile, and has messages: its former ones stay in %s",
-                      name, kith_word(b->k, 0))
-                : remove_one(b, name, NULL);
-}
-
-static int send_chunks(struct bus_link *b, const char *to, FILE *file)
-{
-    struct bytes subject = bytes_str(to);
-    static uint8_t chunk[CHUNK];
-    struct nats_frame f;
-    size_t len;
-
-    do {
-        len = fread(chunk, 1, sizeof(chunk), file);
-        int r = nats_request(
-            b->nats, (struct nats_message){.subject = subject, .payload = bytes_of(chunk, len)}, &f,
-            ask_now() + WAIT_US);
-
-        if (r)
-            return bus_failed(b, r);
-        if (f.payload.len && memmem(f.payload.data, f.payload.len, "\"error\"", 7))
-            return kith_failed("it is refused: " BYTES_FMT, BYTES_ARG(f.payload));
-    } while (len);
-    return KITH_DONE;
-}
-
-/* `config` is taken over. */
-static int restore(struct bus_link *b, const char *name, json_t *config, FILE *file)
-{
-    char what[160];
-
-    json_object_set_new(config, "num_replicas", json_integer(BUS_SERVERS));
-    snprintf(what, sizeof(what), "STREAM.RESTORE.%s", name);
-    json_t *begun = bus_ask(b, what, json_pack("{s:o, s:{}}", "config", config, "state"));
-    const char *to = json_string_value(json_object_get(begun, "deliver_subject"));
-    int status = to ? send_chunks(b, to, file) : KITH_FAILED;
-
-    json_decref(begun);
-    return status;
-}
-
-static bool is_everywhere(const json_t *info)
-{
-    const json_t *others = json_object_get(json_object_get(info, "cluster"), "replicas"), *one;
-    size_t i;
-
-    json_array_foreach(others, i, one)
-    {
-        if (!json_is_true(json_object_get(one, "current")))
-            return false;
-    }
-    return json_array_size(others) == BUS_SERVERS - 1;
-}
-
-/* Until the other two servers have all of it: then the loss of one costs nothing. */
-static int wait_for_copies(struct bus_link *b, const char *name)
-{
-    kith_time until_us = ask_now() + START_MS * KITH_MS;
-    char what[160];
-
-    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-    for (;;) {
-        bus_renew(b);
-        json_t *info = bus_ask(b, what, NULL);
-        bool done = is_everywhere(info);
-
-        json_decref(info);
-        if (done || !info)
-            return done ? KITH_DONE : KITH_FAILED;
-        if (ask_now() >= until_us)
-            return kith_failed("%s is back, but not on all three servers yet: its copy stays in %s",
-                               name, kith_word(b->k, 0));
-        ask_pause();
-    }
-}
-
-static int restore_one(struct bus_link *b, const char *name)
-{
-    struct buf path = {0}, conf = {0};
-    json_t *config = json_load_file(path_of(&conf, b->k, name, "json"), 0, NULL);
-    FILE *file = fopen(path_of(&path, b->k, name, "snapshot"), "r");
-    int status =
-        config && file ? make_room(b, name) : kith_failed("cannot read %s", buf_cstr(&path));
-
-    if (status == KITH_DONE)
-        status = restore(b, name, json_incref(config), file);
-    if (status == KITH_DONE)
-        status = wait_for_copies(b, name);
-    json_decref(config);
-    if (file)
-        fclose(file);
-    if (status == KITH_DONE && (unlink(buf_cstr(&conf)) || unlink(buf_cstr(&path))))
-        status = cannot("remove", buf_cstr(&path), errno);
-    buf_deinit(&path);
-    buf_deinit(&conf);
-    return status;
-}
-
-static int restore_all(struct bus_link *b)
-{
-    DIR *folder = opendir(kith_word(b->k, 0));
-    struct dirent *e;
-    unsigned n = 0;
-    int status = KITH_DONE;
-
-    if (!folder)
-        return cannot("read", kith_word(b->k, 0), errno);
-    while (status == KITH_DONE && (e = readdir(folder))) {
-        char *end = strstr(e->d_name, ".snapshot");
-
-        if (!end)
-            continue;
-        *end = 0;
-        bus_renew(b);
-        status = restore_one(b, e->d_name);
-        n += status == KITH_DONE;
-    }
-    closedir(folder);
-    if (status == KITH_DONE)
-        kith_tell("the message bus has three servers; %u streams were brought back", n);
     return status;
 }
 
@@ -436,7 +307,9 @@ int bus_grow(struct kith *k)
 {
     struct bus_link b = {0};
     int made = file_make_folder(kith_word(k, 0), 0700);
-    int status = made ? cannot("make", kith_word(k, 0), -made) : check_hosts(k);
+    int status = made ? grow_cannot("make", kith_word(k, 0), -made) : check_hosts(k);
+
+    bool saved = false;
 
     if (status == KITH_DONE)
         status = bus_open(&b, k);
@@ -444,7 +317,8 @@ int bus_grow(struct kith *k)
         status = check_devices(k);
         if (status == KITH_DONE)
             status = save_all(&b);
-        if (status == KITH_DONE)
+        saved = status == KITH_DONE;
+        if (saved)
             status = for_all(&b, remove_one);
         bus_close(&b);
         if (status == KITH_DONE)
@@ -452,8 +326,12 @@ int bus_grow(struct kith *k)
         if (status == KITH_DONE)
             status = bus_open(&b, k);
     }
+    saved = saved || status == KITH_DONE;
     if (status == KITH_DONE)
-        status = restore_all(&b);
+        status = grow_restore(&b);
+    if (status != KITH_DONE && saved)
+        kith_tell("streams that are missing now are safe in %s: say the same again to go on",
+                  kith_word(k, 0));
     bus_close(&b);
     return status;
 }

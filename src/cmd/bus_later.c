@@ -31,18 +31,17 @@ static void refuse(struct later *t, struct bytes ack, int64_t delay_ns)
     answer(t, ack, text);
 }
 
-/* 0 or less: it is due. */
-static int64_t left_ms_of(struct bytes headers, int64_t stored_ms, int64_t now_ms)
+/* False: its header is no time. Without one it is due at once. */
+static bool read_delay(int64_t *ret_us, struct bytes headers)
 {
     struct bytes after = nats_frame_header(headers, "Later-After");
-    int64_t us = 0;
 
-    if (!after.len || units_duration_us(after, &us))
-        return 0;
-    return stored_ms + us / KITH_MS - now_ms;
+    *ret_us = 0;
+    return !after.len || units_duration_us(after, ret_us) == 0;
 }
 
-static void pass_on(struct later *t, const struct nats_frame *f, bool dead)
+/* `dead`: why it is a dead letter; NULL: it is none. */
+static void pass_on(struct later *t, const struct nats_frame *f, const char *dead)
 {
     size_t at = 0, out = sizeof(OUT) - 1;
     struct bytes subject = bytes_of(f->subject.data + out, f->subject.len - out);
@@ -55,9 +54,8 @@ static void pass_on(struct later *t, const struct nats_frame *f, bool dead)
     bus_headers_copy(&headers, nats_frame_lines(f->headers));
     buf_printf(&headers, "Nats-Msg-Id: later/%llu\r\n", (unsigned long long)d.seq);
     if (dead)
-        buf_printf(&headers,
-                   "Dead-Subject: " BYTES_FMT "\r\nDead-Reason: nothing took it in %d tries\r\n",
-                   BYTES_ARG(subject), TRIES);
+        buf_printf(&headers, "Dead-Subject: " BYTES_FMT "\r\nDead-Reason: %s\r\n",
+                   BYTES_ARG(subject), dead);
     buf_printf(&to, "%s" BYTES_FMT, dead ? "dead." BUS_LATER "." BUS_WORKERS "." : "",
                BYTES_ARG(subject));
     snprintf(t->places[at].ack, sizeof(t->places[at].ack), BYTES_FMT, BYTES_ARG(f->reply));
@@ -90,6 +88,22 @@ static void take_answer(struct later *t, uint64_t token, const struct nats_frame
     t->n--;
 }
 
+static void take_message(struct later *t, const struct nats_frame *f, const struct nats_delivery *d)
+{
+    int64_t delay_us;
+
+    if (!read_delay(&delay_us, nats_frame_lines(f->headers))) {
+        pass_on(t, f, "Later-After is no time such as 10m");
+        return;
+    }
+    int64_t left_ms = delay_us ? d->at_ms + delay_us / KITH_MS - ask_wall_ms() : 0;
+
+    if (left_ms > 0)
+        refuse(t, f->reply, left_ms * 1000 * 1000);
+    else
+        pass_on(t, f, d->tries > TRIES ? "nothing took it for some minutes" : NULL);
+}
+
 void later_take(struct later *t, const struct nats_frame *f)
 {
     struct nats_delivery d;
@@ -99,12 +113,7 @@ void later_take(struct later *t, const struct nats_frame *f)
         if (!bus_pull_ends(&t->pull, token))
             take_answer(t, token, f);
     } else if (nats_delivery_read(&d, f->reply) && bus_pull_counts(&t->pull)) {
-        int64_t left_ms = left_ms_of(nats_frame_lines(f->headers), d.at_ms, ask_wall_ms());
-
-        if (left_ms > 0)
-            refuse(t, f->reply, left_ms * 1000 * 1000);
-        else
-            pass_on(t, f, d.tries > TRIES);
+        take_message(t, f, &d);
     }
 }
 

@@ -45,6 +45,8 @@ struct kind {
     char stream[TEXT_MAX];
     kith_time until_us;
     bool queue;
+    bool
+        direct; /* any of its servers hands out a message; else such a request is not even refused */
 };
 
 enum { ASKS, STORES, DELAYS };
@@ -61,6 +63,7 @@ struct mover {
     struct kind kinds[KINDS];
     size_t kinds_at;
     struct later later;
+    kith_time heard_us; /* when an answer came last */
 };
 
 static void post(struct mover *t, struct letter *l, enum step step, struct nats_message m)
@@ -85,10 +88,19 @@ static void finish(struct mover *t, struct letter *l)
     let_go(t, l);
 }
 
+static struct kind *find_kind(struct mover *t, const char *stream)
+{
+    for (size_t i = 0; i < KINDS; i++) {
+        if (strcmp(t->kinds[i].stream, stream) == 0 && t->kinds[i].until_us > ask_now())
+            return &t->kinds[i];
+    }
+    return NULL;
+}
+
 /* ---- the message ---- */
 
-/* GETS: by the quick way, where a server answers with the message as it is. It may be one that is behind, or have been
- * told not to: then the leader is asked (SEEKS), which costs it twice as much as all the rest. */
+/* GETS: by the quick way, where a server answers with the message as it is. It may be one that is behind: then the
+ * leader is asked (SEEKS), which costs it twice as much as all the rest. */
 static void get(struct mover *t, struct letter *l, enum step step)
 {
     const char *way = step == GETS ? "DIRECT.GET" : "STREAM.MSG.GET";
@@ -110,7 +122,9 @@ static void get_more(struct mover *t)
         t->waiting_from = (t->waiting_from + 1) % LETTERS;
         t->waiting_n--;
         t->gets++;
-        get(t, l, GETS);
+        const struct kind *kind = find_kind(t, l->stream);
+
+        get(t, l, kind && kind->direct ? GETS : SEEKS);
     }
 }
 
@@ -167,15 +181,6 @@ static void take_message(struct mover *t, struct letter *l, const struct nats_fr
 
 /* ---- where it was ---- */
 
-static struct kind *find_kind(struct mover *t, const char *stream)
-{
-    for (size_t i = 0; i < KINDS; i++) {
-        if (strcmp(t->kinds[i].stream, stream) == 0 && t->kinds[i].until_us > ask_now())
-            return &t->kinds[i];
-    }
-    return NULL;
-}
-
 /* It is acknowledged as if by a worker, by which its consumer forgets it, too. Servers from 2.10 on have forgotten it
  * already, and want to be asked. */
 static void remove_it(struct mover *t, struct letter *l)
@@ -221,6 +226,7 @@ static void take_kind(struct mover *t, struct letter *l, json_t *info)
     struct kind *kind = &t->kinds[t->kinds_at++ % KINDS];
 
     kind->queue = bus_is_queue(info);
+    kind->direct = json_is_true(json_object_get(json_object_get(info, "config"), "allow_direct"));
     kind->until_us = ask_now() + KIND_US;
     memcpy(kind->stream, l->stream, sizeof(kind->stream));
     remove_original(t, l);
@@ -362,6 +368,7 @@ static int turn(struct mover *t, kith_time until_us)
 
     for (size_t i = 0; i < BUS_LINKS; i++) {
         while ((r = nats_next(t->links[i], &f, /* until_us= */ 0)) == 0) {
+            t->heard_us = ask_now();
             take(t, i, &f);
             ask_more(t);
             any = true;
@@ -374,18 +381,27 @@ static int turn(struct mover *t, kith_time until_us)
     return any ? 0 : nats_wait(t->links, BUS_LINKS, until_us);
 }
 
-void bus_move(struct nats *const *links)
+bool bus_move(struct nats *const *links, kith_time until_us)
 {
     static struct mover t; /* too large for the stack */
     int r = 0;
 
+    if (!t.links)
+        t.heard_us = ask_now();
     t.links = links;
     t.later.link = links[DELAYS];
-    while (r != NATS_LOST) {
+    while (r != NATS_LOST && ask_now() < until_us) {
         ask_more(&t);
-        r = turn(&t, ask_now() + (t.n || t.later.n ? ANSWER_S : BUS_PULL_S + ANSWER_S) * KITH_SEC);
-        if (r == NATS_LATE)
+        kith_time late_us =
+            t.heard_us + (t.n || t.later.n ? ANSWER_S : BUS_PULL_S + ANSWER_S) * KITH_SEC;
+
+        r = turn(&t, kith_time_min(late_us, until_us));
+        if (r == NATS_LATE && ask_now() >= late_us) {
             forget(&t);
+            t.heard_us = ask_now();
+        }
     }
     arena_deinit(&t.mem);
+    t.mem = (struct arena){0};
+    return r != NATS_LOST;
 }

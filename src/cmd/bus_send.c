@@ -135,7 +135,10 @@ static int find_subject(struct bus_link *b, struct buf *ret)
 
     bool ranked = bus_has_priorities(info);
 
-    if (first && args_has(&b->k->args, FLAG_PRIORITY)) {
+    if (first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
+        status = kith_failed(
+            "%s takes no messages while the message bus grows: try again in a moment", to);
+    } else if (first && args_has(&b->k->args, FLAG_PRIORITY)) {
         status = ranked
                      ? KITH_DONE
                      : kith_failed("%s has no priorities: `kith queue new NAME --priorities`", to);

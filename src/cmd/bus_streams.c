@@ -190,7 +190,26 @@ static int show_one(struct bus_link *b, const char *name, bool queue)
 
 /* ---- all ---- */
 
-static int add_page(struct bus_link *b, json_t *rows, const json_t *streams, bool queues)
+json_t *bus_list_streams(struct bus_link *b)
+{
+    json_t *all = json_array();
+
+    for (size_t n = PAGE; n == PAGE;) {
+        json_t *page = bus_ask(b, "STREAM.LIST",
+                               json_pack("{s:I}", "offset", (json_int_t)json_array_size(all)));
+
+        if (!page) {
+            json_decref(all);
+            return NULL;
+        }
+        n = json_array_size(json_object_get(page, "streams"));
+        json_array_extend(all, json_object_get(page, "streams"));
+        json_decref(page);
+    }
+    return all;
+}
+
+static int add_rows(struct bus_link *b, json_t *rows, const json_t *streams, bool queues)
 {
     const json_t *info;
     size_t i;
@@ -217,17 +236,10 @@ static int show_all(struct bus_link *b, bool queues)
 {
     static const char *const of_queues[] = {"name", "subjects", "waiting", "taken", "dead", NULL};
     static const char *const of_streams[] = {"name", "subjects", "messages", "bytes", NULL};
-    json_t *rows = json_array();
-    int status = KITH_DONE;
+    json_t *rows = json_array(), *streams = bus_list_streams(b);
+    int status = streams ? add_rows(b, rows, streams, queues) : KITH_FAILED;
 
-    for (size_t at = 0, n = PAGE; status == KITH_DONE && n == PAGE; at += n) {
-        json_t *page = bus_ask(b, "STREAM.LIST", json_pack("{s:I}", "offset", (json_int_t)at));
-        const json_t *streams = json_object_get(page, "streams");
-
-        n = json_array_size(streams);
-        status = page ? add_page(b, rows, streams, queues) : KITH_FAILED;
-        json_decref(page);
-    }
+    json_decref(streams);
     if (status == KITH_DONE)
         return bus_show_list(b->k, rows, queues ? of_queues : of_streams);
     json_decref(rows);

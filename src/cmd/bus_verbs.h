@@ -19,6 +19,8 @@
 #define BUS_TOPICS "kith-topics" /* the service that joins topics with subjects */
 #define BUS_LATER  "KITH-LATER"  /* the stream of messages that come later: later.SUBJECT */
 
+#define BUS_PARKED "kith-grow" /* before the only subject of a stream that is being saved to grow */
+
 struct bus_link {
     struct kith *k;
     struct nats *nats;
@@ -58,6 +60,9 @@ int bus_do(struct bus_link *b, const char *what, const char *name, json_t *body)
 /* An answer of JetStream, taken apart. NULL: *ret says why it is none; with BUS_UNAVAILABLE one may ask again. */
 #define BUS_UNAVAILABLE 503
 json_t *bus_accept(struct bytes text, struct bus_refusal *ret);
+
+/* What JetStream says of each stream, as an array. NULL: what went wrong has been said. */
+json_t *bus_list_streams(struct bus_link *b);
 
 /* Rows of a table, or all there is to say for programs; takes `rows` over. `columns`: names, NULL at the end. */
 int bus_show_list(struct kith *k, json_t *rows, const char *const *columns);
@@ -154,9 +159,10 @@ int bus_rule_test(struct kith *k);
 int bus_rule_do(struct kith *k);    /* what the service kith-do runs */
 int bus_rule_serve(struct kith *k); /* what the service kith-rules runs */
 
-/* What the service does, by so many connections, until one is lost. */
+/* What the service does, by so many connections, until the time is over; it goes on where it was with the next call.
+ * False: a connection is lost. */
 #define BUS_LINKS 3
-void bus_move(struct nats *const *links);
+bool bus_move(struct nats *const *links, kith_time until_us);
 
 /* A request for messages of a stream's BUS_WORKERS, which answers with as many, or says that there are no more. */
 struct bus_pull {

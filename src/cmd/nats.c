@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith_ask.h"
-#include "cmd/nats_address.h"
+#include "cmd/nats_socket.h"
 #include "trust/bus_keys.h"
 
 #include <assert.h>
@@ -11,7 +11,6 @@
 #include <gnutls/x509.h>
 #include <jansson.h>
 #include <netdb.h>
-#include <netinet/tcp.h>
 #include <sodium.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -327,7 +326,7 @@ int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
 static int connect_to(struct nats *n, const char *host, const char *port, kith_time until_us)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    int on = 1, failed = 0;
+    int failed = 0;
     socklen_t size = sizeof(failed);
     int r = getaddrinfo(host, port, &hints, &found);
 
@@ -345,7 +344,7 @@ static int connect_to(struct nats *n, const char *host, const char *port, kith_t
         return lost(n, "it does not answer in time", "");
     if (getsockopt(n->fd, SOL_SOCKET, SO_ERROR, &failed, &size) || failed)
         return lost(n, "", strerror(failed));
-    setsockopt(n->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    nats_socket_prepare(n->fd);
     return 0;
 }
 
@@ -458,7 +457,7 @@ static struct nats *open_one(const struct nats_config *c, struct bytes server, k
              (int)(c->name.len < 64 ? c->name.len : 64), (const char *)c->name.data,
              randombytes_random(), randombytes_random());
     snprintf(n->chunks, sizeof(n->chunks), "%s.chunks", n->inbox);
-    int r = nats_address_split(server, host, sizeof(host), &port)
+    int r = nats_socket_address(server, host, sizeof(host), &port)
                 ? connect_to(n, host, port, until_us)
                 : lost(n, "it is no ADDR:PORT", "");
 

@@ -100,6 +100,15 @@ def devices_and_browsers_speak(cluster):
     expect("to the device", hears.communicate(timeout=40)[0], "prices/tea 3\n")
 
 
+def nothing_is_sent_to_what_is_being_saved(cluster):
+    """While the bus grows a queue has a subject that nobody is to use: `kith send` does not take it for the queue's own."""
+    peer = cluster.peers[0]
+    peer.kith("stream", "new", "PARKED", "kith-grow.PARKED")
+    done = cluster.kith("send", "PARKED", "too late", addr=peer.socket, check=False)
+    expect("refused", (done.returncode, "while the message bus grows" in done.stderr), (1, True))
+    peer.kith("stream", "rm", "PARKED")
+
+
 def one_server_becomes_three(cluster):
     """`kith messages grow`: every message and what was done with it is there afterwards, also without the first host."""
     first, second, third = cluster.peers
@@ -130,7 +139,7 @@ def main():
             f.write("messages: [mqtt, websocket]\n")
         cluster.peers[0].start("--config", conf)
         return story(*on(cluster, it_runs_on_one_host, a_worker_takes_all_jobs, devices_and_browsers_speak, a_cache_is_shared,
-                         one_server_becomes_three))
+                         nothing_is_sent_to_what_is_being_saved, one_server_becomes_three))
 
 
 if __name__ == "__main__":

@@ -335,6 +335,19 @@ def many_die_at_once(cluster):
     they_die(cluster, ["another %d" % n for n in range(20)])
 
 
+def letters_of_any_stream_die(cluster):
+    """Also those of one that a client of NATS made, whose servers do not hand out messages directly."""
+    servers, seed, authority = bus(cluster)
+    with Nats(servers[0], seed, authority) as worker:
+        worker.stream("STREAM.CREATE.plain", name="plain", subjects=["plain"], retention="workqueue")
+        worker.stream("CONSUMER.DURABLE.CREATE.plain.w", stream_name="plain",
+                      config={"durable_name": "w", "ack_policy": "explicit", "ack_wait": 200000000, "max_deliver": 1})
+        wait("it is kept", lambda: b'"seq"' in worker.request("plain", b"of a plain stream").payload, 30)
+        worker.publish("$JS.API.CONSUMER.MSG.NEXT.plain.w", b'{"batch": 2}', worker.inbox + ".work")
+        wait("its dead letter", lambda: "of a plain stream" in cluster.peers[0].kith("receive", "DEAD", timeout=60), 90, 0.3)
+    cluster.peers[0].kith("queue", "rm", "plain")
+
+
 def they_die(cluster, letters):
     peer = cluster.peers[0]
     known = peer.ask("stream", "DEAD")["messages"]
@@ -393,6 +406,14 @@ def functions_are_called(cluster):
         expect("by another instance", caller.communicate(timeout=30)[0], b"5\n")
     cluster.peers[0].kith("stop", "odd")
     wait("nobody is there", lambda: "nobody answers it now" in call(cluster, "odd.echo", "7", timeout="2s"), 30)
+    with Nats(servers[0], seed, authority) as worker:  # the first request goes nowhere, as to a host that is silent
+        worker.subscribe("odd.once")
+        worker.flush()
+        with calling(cluster, "odd.once", "6") as caller:
+            worker.next()
+            worker.publish(worker.next().reply, b"6")
+            worker.flush()
+            expect("by a second request", caller.communicate(timeout=30)[0], b"6\n")
     cluster.peers[0].kith("rm", "odd")
 
 
@@ -460,7 +481,8 @@ def main():
         cluster.start("--messages")
         cluster.wait_alive(60)
         steps = (it_starts_by_itself, services_have_rights, topics_and_subjects_are_one, people_use_a_queue,
-                 some_come_first_and_some_later, rules_follow_streams, many_die_at_once, functions_are_called, a_host_dies)
+                 some_come_first_and_some_later, rules_follow_streams, many_die_at_once, letters_of_any_stream_die,
+                 functions_are_called, a_host_dies)
         result = story(*on(cluster, *steps))
         cluster.peers[0].kith("stop", "--all", timeout=90)
         return result

@@ -1,0 +1,40 @@
+#include "cmd/nats_socket.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <string.h>
+#include <sys/socket.h>
+
+bool nats_socket_address(struct bytes server, char *host, size_t size, const char **port)
+{
+    struct bytes scheme = bytes_str("tls://");
+
+    if (bytes_starts(server, scheme))
+        server = bytes_of(server.data + scheme.len, server.len - scheme.len);
+    if (!server.len || server.len >= size)
+        return false;
+    memcpy(host, server.data, server.len);
+    host[server.len] = 0;
+    char *colon = strrchr(host, ':');
+
+    if (!colon)
+        return false;
+    *colon = 0;
+    *port = colon + 1;
+    if (host[0] == '[' && colon[-1] == ']') {
+        colon[-1] = 0;
+        memmove(host, host + 1, strlen(host));
+    }
+    return true;
+}
+
+void nats_socket_prepare(int fd)
+{
+    const int on = 1, idle_s = 2, silent_ms = 8000;
+
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &idle_s, sizeof(idle_s));
+    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silent_ms, sizeof(silent_ms));
+}
