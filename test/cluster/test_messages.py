@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The message bus: hosts with --messages run NATS, services have keys of their own, and what was acknowledged outlives a host."""
+import contextlib
 import json
 import os
 import signal
@@ -338,13 +339,18 @@ def many_die_at_once(cluster):
 def letters_of_any_stream_die(cluster):
     """Also those of one that a client of NATS made, whose servers do not hand out messages directly."""
     servers, seed, authority = bus(cluster)
-    with Nats(servers[0], seed, authority) as worker:
-        worker.stream("STREAM.CREATE.plain", name="plain", subjects=["plain"], retention="workqueue")
-        worker.stream("CONSUMER.DURABLE.CREATE.plain.w", stream_name="plain",
-                      config={"durable_name": "w", "ack_policy": "explicit", "ack_wait": 200000000, "max_deliver": 1})
-        wait("it is kept", lambda: b'"seq"' in worker.request("plain", b"of a plain stream").payload, 30)
-        worker.publish("$JS.API.CONSUMER.MSG.NEXT.plain.w", b'{"batch": 2}', worker.inbox + ".work")
-        wait("its dead letter", lambda: "of a plain stream" in cluster.peers[0].kith("receive", "DEAD", timeout=60), 90, 0.3)
+
+    def tried():  # servers drop what comes before they all know of a new stream
+        with contextlib.suppress(OSError, ValueError), Nats(servers[0], seed, authority, timeout=5) as worker:
+            worker.stream("STREAM.CREATE.plain", name="plain", subjects=["plain"], retention="workqueue")
+            worker.stream("CONSUMER.DURABLE.CREATE.plain.w", stream_name="plain",
+                          config={"durable_name": "w", "ack_policy": "explicit", "ack_wait": 200000000, "max_deliver": 1})
+            worker.request("plain", b"of a plain stream")
+            worker.publish("$JS.API.CONSUMER.MSG.NEXT.plain.w", b'{"batch": 9, "no_wait": true}', worker.inbox + ".work")
+            worker.flush()
+            return "of a plain stream" in cluster.peers[0].kith("receive", "DEAD", timeout=60)
+
+    wait("its dead letter", tried, 90, 0.3)
     cluster.peers[0].kith("queue", "rm", "plain")
 
 
@@ -406,15 +412,20 @@ def functions_are_called(cluster):
         expect("by another instance", caller.communicate(timeout=30)[0], b"5\n")
     cluster.peers[0].kith("stop", "odd")
     wait("nobody is there", lambda: "nobody answers it now" in call(cluster, "odd.echo", "7", timeout="2s"), 30)
-    with Nats(servers[0], seed, authority) as worker:  # the first request goes nowhere, as to a host that is silent
+    wait("an answer to a second request", lambda: second_request_is_answered(cluster, servers[0], seed, authority), 90)
+    cluster.peers[0].kith("rm", "odd")
+
+
+def second_request_is_answered(cluster, server, seed, authority):
+    """The first goes nowhere, as to a host that is silent. False while other servers have not heard of this worker."""
+    with contextlib.suppress(OSError), Nats(server, seed, authority, timeout=10) as worker:
         worker.subscribe("odd.once")
         worker.flush()
         with calling(cluster, "odd.once", "6") as caller:
             worker.next()
             worker.publish(worker.next().reply, b"6")
             worker.flush()
-            expect("by a second request", caller.communicate(timeout=30)[0], b"6\n")
-    cluster.peers[0].kith("rm", "odd")
+            return caller.communicate(timeout=60)[0] == b"6\n"
 
 
 class Follower:
