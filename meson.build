@@ -99,7 +99,7 @@ folders = [
     'base',                                # layer 1
     'wire', 'graph', 'balance', 'history', 'calendar', # layer 2
     'trust', 'state', 'foresight', 'rules', 'flags', # layer 3
-    'gossip', 'control', 'mesh', 'calls',  # layer 4
+    'gossip', 'control', 'mesh', 'calls', 'earn', # layer 4
     'store', 'spec', 'view', 'query',      # layer 5
     'peer',                                # layer 6
     'shell', 'sim', 'client',              # layer 7

@@ -11,7 +11,7 @@ LAYERS = {
     "base": 1,
     "wire": 2, "graph": 2, "balance": 2, "history": 2, "calendar": 2,
     "trust": 3, "state": 3, "foresight": 3, "rules": 3, "flags": 3,
-    "gossip": 4, "control": 4, "mesh": 4, "calls": 4,
+    "gossip": 4, "control": 4, "mesh": 4, "calls": 4, "earn": 4,
     "store": 5, "spec": 5, "view": 5, "query": 5,
     "peer": 6,
     "shell": 7, "sim": 7, "client": 7,
@@ -27,7 +27,8 @@ PARTS = {
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.
-PURE = {"base", "wire", "rules", "flags", "trust", "graph", "balance", "history", "calendar", "mesh", "state", "gossip", "control", "peer"}
+PURE = {"base", "wire", "rules", "flags", "trust", "graph", "balance", "history", "calendar", "mesh", "earn",
+        "state", "gossip", "control", "peer"}
 
 
 def files(root, folders, endings):

@@ -13,7 +13,7 @@ EVERYWHERE = {"uthash", "bsd"}
 LIBRARIES = {
     "base": set(),
     "wire": {"msgpack"}, "trust": {"sodium", "arpa"}, "graph": set(), "balance": {"stdatomic"}, "history": set(), "calendar": set(),
-    "state": {"sodium"}, "foresight": {"math"}, "rules": set(), "flags": set(), "mesh": set(),
+    "state": {"sodium"}, "foresight": {"math"}, "rules": set(), "flags": set(), "mesh": set(), "earn": set(),
     "gossip": {"zstd"}, "control": set(),
     "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"}, "calls": {"jansson", "pcre2"},
     "peer": set(),

@@ -14,4 +14,5 @@ fuzz_targets += {'history': [kith_history_dep]}
 fuzz_targets += {'calendar': [kith_calendar_dep]}
 fuzz_targets += {'nats': [kith_base_dep, declare_dependency(sources: files('../../src/cmd/nats_frame.c'))]}
 fuzz_targets += {'schema': [kith_calls_dep]}
+fuzz_targets += {'earn': [kith_earn_dep]}
 fuzz_targets += {'rules': [kith_rules_dep], 'rule_run': [kith_rules_dep]}

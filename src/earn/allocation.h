@@ -1,0 +1,38 @@
+#ifndef KITH_EARN_ALLOCATION_H
+#define KITH_EARN_ALLOCATION_H
+/*
+ * How many units each pool should have. Units come whole and differ in size, and changing costs something, so the best
+ * allocation is found by dynamic programming over the points of capacity, which is exact. Of equally good ones it takes
+ * the one that moves least, and of these the one that gives most to the first pools. So where nothing is gained
+ * nothing changes.
+ *
+ * Required of each pool: least <= now <= most <= UNITS_MOST and size >= 1; of all: what they have now is within the
+ * capacity, and that within POINTS_MOST.
+ */
+#include "earn/curve.h"
+
+struct pool {
+    struct curve curve;
+    int64_t now, least, most, size;
+    /* What a change costs, as worth an hour: its cost once, spread over the horizon. */
+    int64_t late_ppm; /* of what more units earn: it does not come at once */
+    worth forfeit;    /* for each unit less */
+    worth restart;    /* for any change */
+};
+
+struct allocation {
+    int64_t units[PROTOCOLS];
+    worth gain, cost; /* an hour, beside what is now; the net gain is their difference */
+    int64_t moved;    /* points that are taken, or that are given, whichever are more */
+};
+
+/* These units, with what they would bring. */
+struct allocation allocation_of(const struct pool pools[PROTOCOLS], const int64_t units[PROTOCOLS]);
+struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t capacity);
+/* The best move from one pool to another, also where that loses. Nothing is moved where their limits allow none. */
+struct allocation allocation_between(const struct pool pools[PROTOCOLS], size_t from, size_t to);
+/* For comparison: a tenth of the pool that earns least for a point goes to the one that earns most, unless that
+ * loses. */
+struct allocation allocation_greedy(const struct pool pools[PROTOCOLS]);
+
+#endif

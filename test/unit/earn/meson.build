@@ -1,0 +1,1 @@
+unit_modules = ['adapter', 'allocation', 'cashbook', 'money', 'proposal', 'reallocation']
