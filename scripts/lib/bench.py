@@ -12,6 +12,7 @@ from bench_bridge import bridge  # noqa: E402
 from bench_checks import checks  # noqa: E402
 from bench_containers import containers  # noqa: E402
 from bench_dns import dns  # noqa: E402
+from bench_earn import earn  # noqa: E402
 from bench_failover import failover  # noqa: E402
 from bench_flags import flags  # noqa: E402
 from bench_foresight import foresight  # noqa: E402
@@ -64,7 +65,7 @@ def compare_membership(options):
 
 BENCHES = {"failover": of_kith(failover, 5), "membership": compare_membership, "idle": of_kith(idle, 3),
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
-           "http": http, "flags": flags, "keys": keys, "checks": checks, "containers": containers,
+           "http": http, "flags": flags, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": of_kith(messages, 5),
            "released": of_kith(released, 7), "rules": rules, "graph": graph}
 

@@ -83,8 +83,9 @@ static int run(struct kith *k, int argc, char **argv, struct buf *why)
         return help(k);
     if (help_check(k->verb, &k->args, words, why))
         return kith_usage(k, "%s", buf_cstr(why));
-    if (k->args.format == VIEW_CSV && k->verb->run != kith_plot)
-        return kith_usage(k, "-o csv is for `kith plot`: write table, wide, json or yaml");
+    if (k->args.format == VIEW_CSV && k->verb->run != kith_plot && k->verb->run != kith_earn)
+        return kith_usage(
+            k, "-o csv is for `kith plot` and `kith earn`: write table, wide, json or yaml");
     drop_name(&k->args, words);
     return k->verb->run(k);
 }

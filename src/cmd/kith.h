@@ -47,6 +47,9 @@ int kith_print(struct kith *k);
 /* The verb's word number i; NULL when there is none. */
 const char *kith_word(const struct kith *k, int i);
 
+/* Has another program of Kith do the verb, with the same command line. Returns only if that cannot be started. */
+int kith_hand_over(struct kith *k, const char *program, const char *package);
+
 /* The groups, in the order of kith_verbs.c. */
 int kith_members(struct kith *k);
 int kith_rtt(struct kith *k);
@@ -144,6 +147,7 @@ int kith_residency(struct kith *k);
 int kith_cluster_place(struct kith *k);
 int kith_messages(struct kith *k);
 int kith_bus(struct kith *k); /* streams, queues and their messages */
+int kith_earn(struct kith *k);
 int kith_cluster_init(struct kith *k);
 int kith_token_new(struct kith *k);
 int kith_key_new(struct kith *k);

@@ -48,7 +48,7 @@ protocols_dep = declare_dependency(
 
 kith_files = files(
     'kith.c', 'kith_advise.c', 'kith_alerts.c', 'kith_apply.c', 'kith_suggest.c', 'kith_diff.c', 'kith_exec.c', 'kith_files.c', 'kith_flags.c', 'kith_flags_report.c', 'kith_args.c', 'kith_ask.c', 'kith_backtest.c', 'kith_backup.c', 'kith_beside.c', 'kith_bridges.c', 'kith_realms.c', 'kith_residency.c', 'kith_change.c', 'kith_check.c', 'kith_folder.c', 'kith_follow.c', 'kith_groups.c', 'kith_heal.c', 'kith_jobs.c', 'kith_logs.c', 'kith_messages.c',
-    'kith_halt.c', 'kith_import.c', 'kith_help.c', 'kith_keys.c', 'kith_lookup.c', 'kith_member.c', 'kith_object.c', 'kith_pages.c', 'kith_plot.c', 'kith_probe.c', 'kith_probe_compare.c',
+    'kith_halt.c', 'kith_hand_over.c', 'kith_import.c', 'kith_help.c', 'kith_keys.c', 'kith_lookup.c', 'kith_member.c', 'kith_object.c', 'kith_pages.c', 'kith_plot.c', 'kith_probe.c', 'kith_probe_compare.c',
     'kith_probe_show.c', 'kith_reach.c', 'kith_register.c', 'kith_report.c', 'kith_say.c', 'kith_secrets.c', 'kith_session.c', 'kith_setup.c', 'kith_show.c', 'kith_topic.c', 'kith_verbs.c', 'kith_wait.c', 'own_addr.c', 'roff.c',
     'kith_terminal.c', 'kith_top.c',
 )
@@ -65,6 +65,14 @@ programs += {'kith-bus': {
     'sources': files('bus_dead.c', 'bus_grow.c', 'bus_later.c', 'bus_link.c', 'bus_move.c', 'bus_receive.c', 'bus_rule_do.c', 'bus_rule_out.c', 'bus_rule_seen.c', 'bus_rule_serve.c', 'bus_rule_state.c', 'bus_rule_test.c', 'bus_rules.c', 'bus_send.c', 'bus_show.c', 'bus_streams.c', 'bus_tap.c', 'bus_topics.c', 'bus_verbs.c', 'nats.c', 'nats_socket.c', 'nats_frame.c') +
                files('bus_call.c', 'bus_function.c', 'bus_functions.c', 'bus_program.c', 'bus_grow_restore.c', 'bus_sweep.c'),
     'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, gnutls, jansson, sodium],
+    'install': get_option('libexecdir') / 'kith',
+}}
+
+# The same again, with a client of HTTP, for `kith earn`. It is in a package of its own.
+programs += {'kith-earn': {
+    'sources': files('earn_api.c', 'earn_decider.c', 'earn_fetch.c', 'earn_idle.c', 'earn_loan.c', 'earn_poller.c', 'earn_pools.c', 'earn_settings.c', 'earn_show.c', 'earn_status.c', 'earn_verbs.c') +
+               files('bus_show.c', 'kith_bus.c'),
+    'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, kith_earn_dep, curl, jansson, sodium, threads],
     'install': get_option('libexecdir') / 'kith',
 }}
 

@@ -19,6 +19,7 @@ const PLACES = [
     {path: "changes", name: "Changes", icon: "changes", key: "c"},
     {path: "graph", name: "Graph", icon: "graph", key: "r"},
     {path: "keys", name: "Keys", icon: "keys", key: "k"},
+    {path: "earnings", name: "Earnings", icon: "earnings", key: "e"},
     {path: "messages", name: "Messages", icon: "messages", key: "m"},
     {path: "settings", name: "Settings", icon: "settings", key: "t"},
 ];
@@ -35,6 +36,7 @@ const MORE = {
     changes: () => import("./changes.js"),
     graph: () => import("./graph.js"),
     keys: () => import("./keys.js"),
+    earnings: () => import("./earnings.js"),
     messages: () => import("./messages.js"),
     settings: () => import("./settings-page.js"),
 };

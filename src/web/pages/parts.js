@@ -14,6 +14,7 @@ const ICONS = {
     alerts: "M6 16v-5a6 6 0 0 1 12 0v5l2 2H4zM10 21h4",
     graph: "M5 5h5v5H5zM14 14h5v5h-5zM10 7.500h3a3 3 0 0 1 3 3V14",
     keys: "M14 10a4 4 0 1 1-1.500-3.100M12 11l8 8M17 16l2-2",
+    earnings: "M3 7h18v10H3zM12 10a2 2 0 1 1 0 4 2 2 0 0 1 0-4M6.500 12h.01M17.500 12h.01",
     messages: "M4 5h16v11H10l-4 4v-4H4zM8 9h8M8 12h5",
     settings: "M4 7h10M18 7h2M4 17h2M10 17h10M14 4.500v5M6 14.500v5",
     good: "M5 12.500l4.500 4.500L19 7.500",

@@ -58,7 +58,8 @@ export function page() {
         title: "Settings",
         content: [
             heading("Settings"),
-            panel("More pages", h("div", {class: "buttons"}, link("keys", "Keys", {class: "button"}), link("messages", "Messages", {class: "button"})), null, "on-phones"),
+            panel("More pages", h("div", {class: "buttons"}, link("keys", "Keys", {class: "button"}), link("earnings", "Earnings", {class: "button"}),
+                link("messages", "Messages", {class: "button"})), null, "on-phones"),
             panel("Looks", [
                 choice("theme", "Colours", [["", "As the system"], ["light", "Light"], ["dark", "Dark"]]),
                 choice("density", "Rows", [["", "Comfortable"], ["compact", "Compact"]]),

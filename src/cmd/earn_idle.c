@@ -1,0 +1,123 @@
+/* Linux shares a processor first between control groups or sessions (autogroups), and only then between their threads:
+ * so all three are told. What a process starts afterwards inherits it. Sources: sched(7), ioprio_set(2), and
+ * cgroup-v2.rst of the kernel's documentation. */
+#include "cmd/earn_serve.h"
+
+#include "store/file.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define IOPRIO_OF_THREAD 1
+#define IOPRIO_IDLE      (3 << 13)
+#define DEPTH_MOST       16
+#define FILE_MOST        65536
+
+static bool put(const char *path, const char *text)
+{
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    bool done = fd >= 0 && write(fd, text, strlen(text)) > 0;
+
+    if (fd >= 0)
+        close(fd);
+    return done;
+}
+
+static void read_proc(struct buf *ret, long pid, const char *name)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof(path), "/proc/%ld/%s", pid, name);
+    if (file_read(ret, path, FILE_MOST) != 0)
+        buf_reset(ret);
+}
+
+/* Only a group that is the instance's alone has its id for a name. Lines are NUMBER:CONTROLLERS:PATH. */
+static void idle_group(long pid, const char *instance)
+{
+    struct buf text = {0};
+    char path[PATH_MAX], *rest = NULL;
+
+    read_proc(&text, pid, "cgroup");
+    buf_byte(&text, 0);
+    for (char *line = strtok_r((char *)text.data, "\n", &rest); line;
+         line = strtok_r(NULL, "\n", &rest)) {
+        const char *kinds = strchr(line, ':'), *group = kinds ? strchr(kinds + 1, ':') : NULL;
+        const char *name = strrchr(line, '/');
+
+        if (!group || !name || strcmp(name + 1, instance) != 0)
+            continue;
+        snprintf(path, sizeof(path), "/sys/fs/cgroup/%.*s%s/cpu.idle", (int)(group - kinds - 1),
+                 kinds + 1, group + 1);
+        put(path, "1");
+    }
+    buf_deinit(&text);
+}
+
+static void idle_process(long pid, const char *instance, int depth);
+
+static void idle_thread(long pid, long tid, const char *instance, int depth)
+{
+    struct buf children = {0};
+    char name[64], *end;
+
+    sched_setscheduler((pid_t)tid, SCHED_IDLE, &(struct sched_param){0});
+    syscall(SYS_ioprio_set, IOPRIO_OF_THREAD, tid, IOPRIO_IDLE);
+    snprintf(name, sizeof(name), "task/%ld/children", tid);
+    read_proc(&children, pid, name);
+    for (const char *at = buf_cstr(&children); depth < DEPTH_MOST; at = end) {
+        long child = strtol(at, &end, 10);
+
+        if (child <= 0)
+            break;
+        idle_process(child, instance, depth + 1);
+    }
+    buf_deinit(&children);
+}
+
+static void idle_process(long pid, const char *instance, int depth)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof(path), "/proc/%ld/autogroup", pid);
+    if (getsid((pid_t)pid) == pid) /* else the session is not its own */
+        put(path, "19");
+    idle_group(pid, instance);
+    snprintf(path, sizeof(path), "/proc/%ld/task", pid);
+    DIR *threads = opendir(path);
+
+    for (const struct dirent *e; threads && (e = readdir(threads)) != NULL;) {
+        long tid = strtol(e->d_name, NULL, 10);
+
+        if (tid > 0)
+            idle_thread(pid, tid, instance, depth);
+    }
+    if (threads)
+        closedir(threads);
+}
+
+void idle_keep(struct api *a, const char *service)
+{
+    long status =
+        api_ask(a, "GET", (struct bytes){0},
+                "/api/v1/instances?service=%s&state=running&fields=id,node_name,pid", service);
+    json_t *all = api_json_if(a, status), *one;
+    size_t i;
+
+    json_array_foreach(all, i, one)
+    {
+        long pid = (long)number_in(one, "pid");
+
+        if (pid > 1 && strcmp(text_in(one, "node_name"), a->place->host) == 0 &&
+            sched_getscheduler((pid_t)pid) == SCHED_OTHER)
+            idle_process(pid, text_in(one, "id"), 0);
+    }
+    json_decref(all);
+}
