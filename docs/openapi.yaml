@@ -5,7 +5,7 @@ info:
   version: '1'
   description: 'Kith''s own HTTP API, on every peer. docs/http.md explains it and shows how it is used.
 
-    Reading is open to processes of the peer''s host; what changes something, what programs printed, and the environment in a service''s specification need the peer''s token.'
+    Reading is open to processes of the peer''s host; what changes something, what programs printed, and the environment in a service''s specification need a token. One with roles may do what these say (docs/access.md).'
   license: {name: MIT, identifier: MIT}
 servers:
 - {url: 'http://127.0.0.1:5486/api/v1'}
@@ -1449,6 +1449,203 @@ paths:
       security:
       - token: []
       - consul: []
+  /whoami:
+    get:
+      operationId: whoami
+      tags: [access]
+      summary: Who the peer takes you for, and what your roles allow.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Identity'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+    delete:
+      operationId: logout
+      tags: [access]
+      summary: Revoke the token that this request comes with.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /can:
+    get:
+      operationId: can
+      tags: [access]
+      summary: Whether somebody may do something, and by which rule.
+      parameters:
+      - {name: who, in: query, description: 'the name or accessor of a token, or a role; without it, who asks', schema: {type: string}}
+      - {name: may, in: query, required: true, description: 'see, read, write, run or grant', schema: {type: string}}
+      - {name: 'on', in: query, required: true, description: 'an object, such as key:shop/cart', schema: {type: string}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Verdict'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /roles:
+    get:
+      operationId: roles
+      tags: [access]
+      summary: All roles.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/Role'}}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+    put:
+      operationId: putRoles
+      tags: [access]
+      summary: Make or change roles, all of them or none.
+      parameters:
+      - {name: force, in: query, description: 'also when no token may grant afterwards; only with the token of the peer', schema: {type: boolean}}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        description: A file of roles, as docs/access.md has it.
+        content:
+          application/yaml:
+            schema: {type: string}
+          application/json:
+            schema: {type: object}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /roles/{name}:
+    parameters:
+    - {name: name, in: path, required: true, description: 'of the role', schema: {type: string}}
+    get:
+      operationId: role
+      tags: [access]
+      summary: One role.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Role'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+    delete:
+      operationId: dropRole
+      tags: [access]
+      summary: Remove a role.
+      parameters:
+      - {name: force, in: query, description: 'also when no token may grant afterwards; only with the token of the peer', schema: {type: boolean}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /tokens:
+    get:
+      operationId: tokens
+      tags: [access]
+      summary: The tokens that are good, without their secrets.
+      parameters:
+      - {name: all, in: query, description: 'also those that have ended, and those of instances', schema: {type: boolean}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/Token'}}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+    post:
+      operationId: createToken
+      tags: [access]
+      summary: Make a token. This answer alone has its secret.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                name: {type: string}
+                roles: {type: array, items: {type: string}}
+                description: {type: string}
+                expires: {type: string, description: 'Such as 30d; 0 is never. Without it 12h.'}
+              required: [name, roles]
+              additionalProperties: false
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Token'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /tokens/{token}:
+    parameters:
+    - {name: token, in: path, required: true, description: 'an accessor, or a name: then all of that name', schema: {type: string}}
+    delete:
+      operationId: revokeToken
+      tags: [access]
+      summary: Revoke a token for good.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /residency:
     get:
       operationId: residency
@@ -2690,6 +2887,70 @@ components:
           required: [code, text]
           additionalProperties: false
       required: [error]
+      additionalProperties: false
+    Limits:
+      type: object
+      description: How much one holder may use; 0 is any amount.
+      properties:
+        requests: {type: integer}
+        keys: {type: integer}
+        bytes: {type: integer}
+        services: {type: integer}
+      additionalProperties: false
+    Role:
+      type: object
+      properties:
+        name: {type: string}
+        label: {type: string, description: What clients of Consul call it.}
+        includes: {type: array, items: {type: string}}
+        rules:
+          type: array
+          items:
+            type: object
+            properties:
+              may: {enum: [deny, see, read, write, run, grant]}
+              'on': {type: string}
+            required: [may, 'on']
+            additionalProperties: false
+        limits: {$ref: '#/components/schemas/Limits'}
+        policy: {type: boolean, description: All policies of one token are read as one role.}
+        description: {type: string}
+      required: [name, rules]
+      additionalProperties: false
+    Token:
+      type: object
+      properties:
+        accessor: {type: string, description: What it is known by; no secret.}
+        name: {type: string}
+        roles: {type: array, items: {type: string}}
+        expires: {type: [string, 'null'], format: date-time}
+        revoked: {type: [string, 'null'], format: date-time}
+        made: {type: [string, 'null'], format: date-time}
+        made_by: {type: string}
+        issuer: {type: string, description: By which it was given at a login.}
+        description: {type: string}
+        token: {type: string, description: The secret; only when it is made.}
+      required: [accessor, name, roles]
+      additionalProperties: false
+    Identity:
+      type: object
+      properties:
+        name: {type: string}
+        by: {enum: [token, key, socket, nothing]}
+        accessor: {type: string}
+        expires: {type: [string, 'null'], format: date-time}
+        limits: {$ref: '#/components/schemas/Limits'}
+        roles: {type: array, items: {$ref: '#/components/schemas/Role'}}
+      required: [name, by, roles]
+      additionalProperties: false
+    Verdict:
+      type: object
+      properties:
+        allowed: {type: boolean}
+        role: {type: string, description: Whose rule decided; empty when no rule is about it.}
+        rule: {type: string}
+        text: {type: string}
+      required: [allowed, text]
       additionalProperties: false
     Member:
       type: object

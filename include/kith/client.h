@@ -27,6 +27,8 @@ struct kith_client_options {
     int wait;        /* a peer that is not there yet is waited for, until the timeout */
     int any_version; /* also one whose protocol does not fit answers, and is refused then */
     int timeout_ms;  /* for opening: connection and admission; 0: 5000 */
+    /* Of `kith token create`: all is asked in its name, and no key is needed. NULL: none. */
+    const char *token;
 };
 
 enum kith_client_result {

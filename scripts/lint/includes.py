@@ -27,7 +27,7 @@ LIBRARIES = {
 FORBIDDEN = {"peer": {"store", "spec", "view", "query"}}
 
 # All parts of a folder together: for those that speak of several.
-TOGETHER = {"control/control_internal.h": {"commands", "scaling", "healing", "bus", "requests"}}
+TOGETHER = {"control/control_internal.h": {"commands", "scaling", "healing", "bus", "requests", "access"}}
 
 ISO_C = {"assert", "ctype", "errno", "inttypes", "limits", "stdalign", "stdarg", "stdbool", "stddef", "stdint",
          "stdio", "stdlib", "stdnoreturn", "string"}

@@ -7,8 +7,10 @@
 #include "base/mem.h"
 #include "client/address.h"
 #include "client/client_seen.h"
+#include "trust/bearer.h"
 #include "trust/keyfile.h"
 #include "wire/frame.h"
+#include "wire/gen/access.h"
 #include "wire/gen/client.h"
 
 #include <errno.h>
@@ -29,6 +31,7 @@ struct kith_client {
     bool wait;
     struct envelope envelope; /* what all frames of ours have in common */
     struct identity identity; /* zero without a key */
+    struct bytes token;       /* in mem; empty: none */
     struct buf frame;         /* scratch */
     struct arena mem;         /* of the identity */
     char *why;
@@ -123,6 +126,33 @@ static enum kith_client_result read_key(struct kith_client *c, const struct kith
     return 0;
 }
 
+static enum kith_client_result read_token(struct kith_client *c, const char *text)
+{
+    struct key32 hash;
+
+    c->token = arena_bytes(&c->mem, bytes_str(text));
+    keys_init();
+    if (c->token.len && c->token.len <= BEARING_TOKEN_MAX &&
+        bearer_hash_text(&hash, c->token, &c->envelope.cluster) != BEARER_DAMAGED)
+        return 0;
+    return failed(c, KITH_CLIENT_BAD_KEY, "%s", bearer_problem_text(BEARER_DAMAGED));
+}
+
+/* One of Kith's tokens says where it is of, and is shown by a key that is made for this connection. */
+static bool borrow_key(struct kith_client *c)
+{
+    struct bearer_place place;
+    struct bearer_secret secret;
+
+    if (!bearer_read(&place, &secret, c->token) || key32_is_zero(&place.ring_public))
+        return false;
+    keys_wipe(&secret, sizeof(secret));
+    while (getrandom(&c->identity.seed, sizeof(c->identity.seed), 0) != sizeof(c->identity.seed))
+        ;
+    c->identity.ring_public = place.ring_public;
+    return true;
+}
+
 static enum kith_client_result start_link(struct kith_client *c, bool keyed)
 {
     struct link_keys keys = {0};
@@ -162,9 +192,9 @@ static enum kith_client_result strange(struct kith_client *c)
             "%s does not talk without keys: leave --insecure out and use your key, or it is no kithd",
             name_of(c));
     return failed(c, KITH_CLIENT_REFUSED,
-                  "%s does not accept the keys of this cluster: it is another cluster's, runs "
+                  "%s does not accept %s: it is another cluster's, runs "
                   "without keys (--insecure), or is no kithd",
-                  name_of(c));
+                  name_of(c), c->token.len ? "this token" : "the keys of this cluster");
 }
 
 /* In words, what stands between us and the peer; 0 while there is still hope. `final`: time is over. */
@@ -217,7 +247,15 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
 {
     struct envelope e = c->envelope;
     const struct wire_kind_info *info = frame_kind(kind);
+    struct buf wrapped = {0};
 
+    if (c->token.len && kind != WIRE_HELLO) {
+        wire_write(
+            &wrapped, &bearing_struct,
+            &(struct bearing){.kind = (uint16_t)kind, .payload = payload, .token = c->token});
+        kind = WIRE_BEARING;
+        payload = buf_bytes(&wrapped);
+    }
     c->envelope.seq++;
     e.seq = e.correlation = c->envelope.seq;
     e.kind = (uint16_t)kind;
@@ -226,6 +264,7 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
     buf_reset(&c->frame);
     frame_pack(&c->frame, &e, payload);
     link_send(c->link, buf_bytes(&c->frame)); /* if it cannot, no answer comes */
+    buf_deinit(&wrapped);
     return e.correlation;
 }
 
@@ -320,7 +359,11 @@ static enum kith_client_result open_all(struct kith_client *c, const struct kith
 
     if (!r && local)
         r = check_socket_file(c);
-    if (!r && keyed)
+    if (!r && o->token)
+        r = read_token(c, o->token);
+    bool borrowed = !r && keyed && borrow_key(c);
+
+    if (!r && keyed && !borrowed)
         r = read_key(c, o);
     if (!r)
         r = start_link(c, keyed);
@@ -328,7 +371,7 @@ static enum kith_client_result open_all(struct kith_client *c, const struct kith
         r = connect_by(c, deadline_us);
     if (!r)
         c->seen.stage = CLIENT_SHAKEN;
-    if (!r && keyed)
+    if (!r && keyed && !borrowed)
         r = be_admitted(c, deadline_us);
     if (!r)
         c->seen.stage = CLIENT_OPEN;

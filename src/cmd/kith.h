@@ -13,11 +13,14 @@
 #include "kith/client.h"
 #include "wire/wire.h"
 
+struct identity_told;
+
 struct kith {
     const struct verb *verb;
     struct args args;
     char **argv;                /* as main() has it */
     struct kith_client *client; /* opened by the first request */
+    const char *token;          /* to ask with; NULL: as kith_login.h says */
     struct buf out;             /* what kith_print() writes */
     struct arena mem;           /* of answers; a loop resets it between requests */
 };
@@ -150,6 +153,18 @@ int kith_bus(struct kith *k); /* streams, queues and their messages */
 int kith_earn(struct kith *k);
 int kith_cluster_init(struct kith *k);
 int kith_token_new(struct kith *k);
+int kith_token_create(struct kith *k);
+int kith_token_list(struct kith *k);
+int kith_token_revoke(struct kith *k);
+int kith_role_apply(struct kith *k);
+int kith_role_list(struct kith *k);
+int kith_role_show(struct kith *k);
+int kith_role_rm(struct kith *k);
+int kith_login(struct kith *k);
+int kith_logout(struct kith *k);
+int kith_whoami(struct kith *k);
+int kith_show_identity(struct kith *k, const struct identity_told *who); /* as that does */
+int kith_can(struct kith *k);
 int kith_key_new(struct kith *k);
 
 #endif

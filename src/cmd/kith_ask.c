@@ -3,6 +3,7 @@
 #include "cmd/kith_suggest.h"
 
 #include "cmd/kith_folder.h"
+#include "cmd/kith_login.h"
 #include "spec/units.h"
 #include "store/identity.h"
 #include "wire/frame.h"
@@ -47,7 +48,7 @@ int ask_timeout_ms(const struct kith *k, int otherwise_ms)
 
 static enum kith_client_result dial(struct kith *k, int timeout_ms)
 {
-    struct buf key = {0};
+    struct buf key = {0}, token = {0};
     enum kith_client_result r;
 
     if (k->client)
@@ -60,10 +61,13 @@ static enum kith_client_result dial(struct kith *k, int timeout_ms)
             .key = found ? buf_cstr(&key) : NULL,
             .insecure = args_has(&k->args, FLAG_INSECURE),
             .timeout_ms = timeout_ms,
+            .token = login_read_token(k, &token) ? buf_cstr(&token) : NULL,
         },
         &r);
     keys_wipe(key.data, key.len);
+    keys_wipe(token.data, token.len);
     buf_deinit(&key);
+    buf_deinit(&token);
     return r;
 }
 

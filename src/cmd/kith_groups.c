@@ -35,7 +35,9 @@ const struct verb_group verb_groups[] = {
      {"earn", "earn add", "earn rm", "earn set", "earn plan", "earn move", "earn alerts",
       "earn report", "earn export", "earn off", "earn serve"}},
     {"Functions", {"functions", "functions openapi", "call", "call many", "functions serve"}},
-    {"Who may do what", {"cluster init", "token new", "key new"}},
+    {"Who may do what",
+     {"login", "logout", "whoami", "can", "role list", "role show", "role apply", "role rm",
+      "token create", "token list", "token revoke", "cluster init", "token new", "key new"}},
     {"More", {NULL}},
 };
 const size_t verb_groups_n = sizeof(verb_groups) / sizeof(verb_groups[0]);

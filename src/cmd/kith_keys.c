@@ -299,6 +299,9 @@ int kith_token_new(struct kith *k)
         status = fill_request(k, &request, &keys);
     if (status == KITH_DONE)
         status = check_lists(k, &request);
+    if (status == KITH_DONE && request.roles_n)
+        kith_tell("the roles of a token to join with are labels, and limit nothing: one that may "
+                  "only do what its roles say is made by `kith token create NAME --role ROLE`");
     if (status == KITH_DONE) {
         issue_token(&encoded, &keys, request);
         status = print_token(k, &request, buf_bytes(&encoded));

@@ -1,5 +1,7 @@
 #include "consul/abroad.h"
 
+#include "consul/consul.h"
+#include "http/json.h"
 #include "wire/effect.h"
 
 #include <string.h>
@@ -84,13 +86,26 @@ bool consul_goes_abroad(struct exchange *x, struct bytes cluster)
 void consul_services_abroad(struct exchange *x, struct bytes cluster,
                             void (*write)(struct buf *out, struct bytes name, struct bytes tags))
 {
-    const struct directory *d = &x->hub->directory;
+    struct directory *d = &x->hub->directory;
 
     for (const struct dir_name *n = directory_first_name(d); n; n = directory_next_name(n)) {
         const struct fingerprint *p = n->fingerprint;
 
-        if (is_of(n->name, cluster) && p->parts_n)
+        if (is_of(n->name, cluster) && p->parts_n &&
+            directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
             write(&x->answer.body, bytes_of(n->name.data, n->name.len - cluster.len - 1),
                   bytes_of(p->listed.data + 1, p->listed.len - 1));
     }
+}
+
+void consul_catalog_datacenters(struct exchange *x)
+{
+    struct buf *out = answer_json(x);
+
+    json_open(out, '[');
+    json_text(out, bytes_str(x->hub->datacenter));
+    for (const struct dir_name *n = directory_name_after(&x->hub->directory, bytes_str("@"));
+         n && n->name.data[0] == '@'; n = directory_next_name(n))
+        json_text(out, bytes_of(n->name.data + 1, n->name.len - 1));
+    json_close(out, ']');
 }

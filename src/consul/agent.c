@@ -72,6 +72,8 @@ static void write_host_checks(struct buf *out, struct exchange *x, const struct 
 {
     const struct dir_member *m = directory_member(&x->hub->directory, &x->hub->self);
 
+    if (m && !directory_shows_node(&x->hub->directory, m->says.name))
+        return;
     for (uint32_t i = 0; m && i < m->says.checks_n; i++) {
         size_t from = out->len;
 

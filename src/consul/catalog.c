@@ -312,7 +312,8 @@ void consul_catalog_services(struct exchange *x)
         const struct fingerprint *p = n->fingerprint;
 
         itself = itself || bytes_equal_str(n->name, CONSUL_ITSELF);
-        if (is_on_wanted_node(x, p) && !is_abroad(d, n->name))
+        if (is_on_wanted_node(x, p) && !is_abroad(d, n->name) &&
+            directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
             write_name(out, n->name, bytes_of(p->listed.data + 1, p->listed.len - 1));
     }
     if (!itself)
@@ -341,7 +342,8 @@ static void write_nodes(struct exchange *x, struct buf *out, const struct dir_me
         size_t from = out->len;
         bool hidden = m->says.foreign && !directory_elsewhere(d, m->says.name);
 
-        if (hidden || m->says.state == MEMBER_STATE_LEFT || !consul_node_wanted(x, &m->says))
+        if (hidden || m->says.state == MEMBER_STATE_LEFT || !consul_node_wanted(x, &m->says) ||
+            !directory_shows_node(d, m->says.name))
             continue;
         consul_node(out, x->hub, &m->says, d->nodes.index);
         consul_sift(out, from, from, filter);
@@ -373,6 +375,8 @@ static bool begin_node(struct exchange *x, const struct dir_member **ret)
 
     if (!m)
         m = directory_elsewhere(d, x->match.args[0]);
+    if (m && !directory_shows_node(d, m->says.name))
+        m = NULL;
     *ret = m;
     return !exchange_blocks(x, m ? &m->resource : &d->nodes);
 }
@@ -484,16 +488,4 @@ void consul_catalog_node_services(struct exchange *x)
     }
     json_close(out, ']');
     json_close(out, '}');
-}
-
-void consul_catalog_datacenters(struct exchange *x)
-{
-    struct buf *out = answer_json(x);
-
-    json_open(out, '[');
-    json_text(out, bytes_str(x->hub->datacenter));
-    for (const struct dir_name *n = directory_name_after(&x->hub->directory, bytes_str("@"));
-         n && n->name.data[0] == '@'; n = directory_next_name(n))
-        json_text(out, bytes_of(n->name.data + 1, n->name.len - 1));
-    json_close(out, ']');
 }

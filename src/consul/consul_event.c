@@ -4,6 +4,7 @@
 #include "consul/shape.h"
 #include "consul/wanted.h"
 #include "http/json.h"
+#include "http/rights.h"
 #include "shell/clock.h"
 #include "store/identity.h"
 #include "wire/text.h"
@@ -164,7 +165,8 @@ void consul_event_list(struct exchange *x)
     json_open(out, '[');
     TAILQ_FOREACH(s, &x->hub->events.seen, others)
     {
-        if (!name.len || bytes_equal(s->says.name, name))
+        if ((!name.len || bytes_equal(s->says.name, name)) &&
+            rights_show(x, ACCESS_RIGHT_READ, OBJECT_KIND_EVENT, s->says.name))
             write_event(out, &s->says, s->index);
     }
     json_close(out, ']');

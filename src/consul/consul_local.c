@@ -26,7 +26,8 @@ const struct dir_service *consul_itself(struct exchange *x)
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m))
         n++;
     list = arena_array(&x->mem, n, sizeof(*list));
-    *s = (struct dir_service){.name = bytes_str(CONSUL_ITSELF), .index = d->nodes.index};
+    *s = (struct dir_service){
+        .name = bytes_str(CONSUL_ITSELF), .index = d->nodes.index, .directory = d};
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
         if (m->says.state == MEMBER_STATE_LEFT)
             continue;

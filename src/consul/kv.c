@@ -4,6 +4,7 @@
 #include "consul/consul_keys.h"
 #include "consul/shape.h"
 #include "http/json.h"
+#include "http/rights.h"
 #include "wire/gen/bridge.h"
 
 #include <stdlib.h>
@@ -43,7 +44,8 @@ static void get_one(struct exchange *x)
     struct key_cache *s = &x->hub->key_cache;
     struct bytes name = x->match.args[0];
 
-    if (exchange_blocks(x, key_cache_key_resource(s, name)))
+    if (!rights_need(x, ACCESS_RIGHT_READ, authority_one(OBJECT_KIND_KEY, name)) ||
+        exchange_blocks(x, key_cache_key_resource(s, name)))
         return;
     const struct key_info *k = key_cache_find(s, name);
 
@@ -60,6 +62,15 @@ static void get_one(struct exchange *x)
     }
 }
 
+/* The first from `k` on that he has this right on. */
+static const struct key_info *shown_from(struct exchange *x, const struct key_info *k,
+                                         enum access_right right)
+{
+    while (k && !rights_show(x, right, OBJECT_KIND_KEY, k->key))
+        k = key_cache_next(&x->hub->key_cache, k, x->match.args[0]);
+    return k;
+}
+
 static void get_tree(struct exchange *x)
 {
     struct key_cache *s = &x->hub->key_cache;
@@ -68,7 +79,7 @@ static void get_tree(struct exchange *x)
 
     if (exchange_blocks(x, about))
         return;
-    const struct key_info *k = key_cache_first(s, prefix);
+    const struct key_info *k = shown_from(x, key_cache_first(s, prefix), ACCESS_RIGHT_READ);
 
     if (!k) {
         not_there(x, about);
@@ -77,7 +88,7 @@ static void get_tree(struct exchange *x)
     struct buf *out = answer_json(x);
 
     json_open(out, '[');
-    for (; k; k = key_cache_next(s, k, prefix))
+    for (; k; k = shown_from(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_READ))
         consul_key(out, k, /* value= */ true);
     json_close(out, ']');
 }
@@ -90,7 +101,7 @@ static void get_names(struct exchange *x)
 
     if (exchange_blocks(x, about))
         return;
-    const struct key_info *k = key_cache_first(s, prefix);
+    const struct key_info *k = shown_from(x, key_cache_first(s, prefix), ACCESS_RIGHT_SEE);
     struct bytes last = {0};
 
     if (!k) {
@@ -100,7 +111,7 @@ static void get_names(struct exchange *x)
     struct buf *out = answer_json(x);
 
     json_open(out, '[');
-    for (; k; k = key_cache_next(s, k, prefix)) {
+    for (; k; k = shown_from(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_SEE)) {
         struct bytes name = key_cache_fold(k->key, prefix, separator);
 
         if (!bytes_equal(name, last))

@@ -310,6 +310,7 @@ static void execute(struct exchange *x, enum wire_kind kind, struct bytes payloa
 
 void consul_query_execute(struct exchange *x)
 {
+    x->unsifted = true; /* as in Consul: whoever may see the service may find it so */
     ask_wanted(x, execute);
 }
 

@@ -102,8 +102,10 @@ void consul_agent_members(struct exchange *x)
     struct buf *out = answer_json(x);
 
     json_open(out, '[');
-    for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m))
-        write_member(out, x->hub, &m->says);
+    for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
+        if (directory_shows_node(d, m->says.name))
+            write_member(out, x->hub, &m->says);
+    }
     json_close(out, ']');
 }
 

@@ -5,14 +5,18 @@
 #include "consul/keys_body.h"
 #include "consul/shape.h"
 #include "http/json.h"
+#include "http/rights.h"
 
 /* ---- shown ---- */
 
-static void write_session(struct buf *out, const struct exchange *x, const struct told_session *t)
+static void write_session(struct buf *out, struct exchange *x, const struct told_session *t)
 {
     const struct dir_member *m = directory_member(&x->hub->directory, &t->node);
     struct bytes health = bytes_str("serfHealth");
 
+    if (!rights_show(x, ACCESS_RIGHT_SEE, OBJECT_KIND_SESSION,
+                     m ? m->says.name : (struct bytes){0}))
+        return;
     json_open(out, '{');
     consul_node_id(out, "ID", &t->id);
     json_text_of(out, "Name", t->session.name);

@@ -10,7 +10,7 @@
 
 /* ---- which ---- */
 
-bool consul_next(const struct dir_service *s, uint32_t *at, struct consul_group *ret)
+static bool next_group(const struct dir_service *s, uint32_t *at, struct consul_group *ret)
 {
     const struct lookup_endpoint *all = s->says.endpoints;
     uint32_t from = *at, end = from;
@@ -24,6 +24,26 @@ bool consul_next(const struct dir_service *s, uint32_t *at, struct consul_group 
         .service = s, .ports = all + from, .ports_n = end - from, .index = s->index};
     *at = end;
     return true;
+}
+
+/* As in Consul, an instance is for those who may see its host, too. */
+static bool is_shown(const struct consul_group *g)
+{
+    struct directory *d = g->service->directory;
+
+    if (!d || !d->who)
+        return true;
+    return directory_shows_node(d, consul_is_foreign(g) ? consul_meta_of(g, CONSUL_META_HOST)
+                                                        : g->ports->node_name);
+}
+
+bool consul_next(const struct dir_service *s, uint32_t *at, struct consul_group *ret)
+{
+    while (next_group(s, at, ret)) {
+        if (is_shown(ret))
+            return true;
+    }
+    return false;
 }
 
 void consul_show_by(struct consul_group *g, const struct resource *about)

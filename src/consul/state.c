@@ -49,14 +49,14 @@ static void write_members(struct exchange *x)
 {
     const struct list *list = x->work;
     struct buf *out = &x->answer.body;
-    const struct directory *d = &x->hub->directory;
+    struct directory *d = &x->hub->directory;
 
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
         bool alive = member_state_serves(m->says.state, m->says.restarting);
         enum endpoint_health is = alive ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_CRITICAL;
         size_t from = out->len;
 
-        if (m->says.state == MEMBER_STATE_LEFT)
+        if (m->says.state == MEMBER_STATE_LEFT || !directory_shows_node(d, m->says.name))
             continue;
         if (is_of(list->state, is)) {
             consul_node_check(out, &m->says, m->own.index);

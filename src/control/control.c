@@ -2,6 +2,7 @@
 #include "control/endpoints/bereft.h"
 
 #include "base/mem.h"
+#include "control/access/access_requests.h"
 #include "control/bridges/bridges.h"
 #include "control/commands/stay.h"
 #include "control/control_internal.h"
@@ -11,6 +12,7 @@
 #include "control/endpoints/remotes.h"
 #include "control/flags/flag_trials.h"
 #include "control/host/adopt.h"
+#include "control/host/app_token.h"
 #include "control/host/disk_limit.h"
 #include "control/host/host.h"
 #include "control/host/lifecycle.h"
@@ -34,6 +36,7 @@ void control_free(struct control *c)
 {
     if (!c)
         return;
+    door_deinit(&c->door);
     locals_deinit(&c->locals);
     place_deinit(&c->place);
     arrivals_deinit(&c->arrivals);
@@ -165,6 +168,9 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     sealing_start(&c->sealing, x, t, start);
     bridges_start(&c->bridges, start);
     c->endpoints.lookups.ingress = start->ingress;
+    door_start(c, t);
+    app_token_start(x, start);
+    context_place(x, t);
     load_rows(c, t);
     registrar_move(&c->endpoints, x, t);
     lookups_begin(&c->endpoints, x, t, t->now_us);
@@ -180,7 +186,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
 
 bool control_receive(struct control *c, struct turn *t, const struct incoming *in)
 {
-    return request_receive(c, t, in);
+    return request_receive(c, t, in) || access_receive(&c->context, t, in);
 }
 
 void control_confirm(struct control *c, struct turn *t, const struct incoming *in,
@@ -269,6 +275,8 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
         c->context.deadline_us = t->now_us;
     if (before)
         take_member(c, t, row, before);
+    else if (rolebook_has_table(row->table))
+        door_row(c, row);
     else if (row->table == TABLE_ID_REGISTRATION)
         registrations_row(&c->endpoints, &c->context, t,
                           row); /* nothing is placed or started because of it */
@@ -401,6 +409,8 @@ void control_sample(struct control *c, struct turn *t)
     flag_reports_look(&c->flag_reports, &c->context, t);
     flag_trials_look(&c->context, t);
     look_at_disks(c, t);
+    app_token_sweep(&c->locals, &c->context, t);
+    subscriptions_doubt(&c->door.subscriptions);
     control_hurry(c, t); /* the mesh says nothing more of a call that waits */
     scaling_look(c, t);
     healing_look(c, t);

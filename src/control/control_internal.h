@@ -4,6 +4,7 @@
  * All parts of control together: for control.c, which calls them in turn, and for requests and commands that speak of
  * several. Parts read the catalog and write rows: what one writes, the others see when they settle.
  */
+#include "control/access/door.h"
 #include "control/alerts/alerts.h"
 #include "control/bridges/bridges.h"
 #include "control/bus/bus_start.h"
@@ -30,6 +31,7 @@
 
 struct control {
     struct context context;
+    struct door door;
     struct place place; /* where things go */
     struct balance balance;
     struct locals locals;     /* what runs here */

@@ -25,6 +25,7 @@ bool control_settle(struct control *c, struct turn *t)
     catalog_rest(&x->catalog);
     if (t->ring && key32_is_zero(&x->bus) && !key32_is_zero(&t->ring->secret))
         bus_keys_derive(&x->bus, &t->ring->secret);
+    context_place(x, t);
     bool late = t->now_us >= x->deadline_us;
 
     if (!x->dirty && !x->dirty_elsewhere && !late) { /* members' answers to a decision are many */

@@ -23,6 +23,7 @@
 #include "base/arena.h"
 #include "base/tree.h"
 #include "http/fingerprint.h"
+#include "trust/authority.h"
 
 #include <bsd/sys/queue.h>
 
@@ -100,6 +101,9 @@ struct directory {
     bool anew;  /* all is being told, once more perhaps */
     bool ready; /* all has been told once: answers are whole */
     bool torn;  /* something could not be read since this was last set to false */
+    const struct authority_subject
+        *who;      /* is shown only the services that he may see; NULL: all are */
+    bool filtered; /* he was not shown something */
     struct resource list, nodes;
     uint64_t number;        /* of the last effect that was taken in */
     struct resource caught; /* woken with each larger one; its index says nothing */
@@ -115,6 +119,12 @@ void directory_init(struct directory *d, uint64_t start, const struct directory_
 void directory_deinit(struct directory *d); /* nobody waits any more */
 
 void directory_tell(struct directory *d, const struct effect_lookup *e);
+
+/* Whether `who` is to be shown it. Services that are read are left out by themselves; of names and members this has to
+ * be asked. */
+bool directory_shows(struct directory *d, enum access_right right, enum object_kind kind,
+                     struct bytes name);
+bool directory_shows_node(struct directory *d, struct bytes name);
 
 /* ---- services, in order of name. NULL: none (more), or the file cannot be read ---- */
 

@@ -2,12 +2,35 @@
 #include "http/directory_internal.h"
 #include "store/lookup_map.h"
 
+bool directory_shows(struct directory *d, enum access_right right, enum object_kind kind,
+                     struct bytes name)
+{
+    if (!d->who || may(d->who, right, authority_one(kind, name), /* why= */ NULL))
+        return true;
+    d->filtered = true;
+    return false;
+}
+
+bool directory_shows_node(struct directory *d, struct bytes name)
+{
+    return directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_NODE, name);
+}
+
+/* @NAME stands for another cluster itself, and is no service. */
+static bool is_hidden(struct directory *d, struct bytes name)
+{
+    return d->who && !(name.len && name.data[0] == '@') &&
+           !directory_shows(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, name);
+}
+
 /* NULL: it cannot be read, or went meanwhile, of which the directory is about to hear. */
 static const struct dir_service *view(struct directory *d, struct dir_name *n)
 {
     struct dir_view *v = d->view;
     struct lookup_service says;
 
+    if (is_hidden(d, n->name))
+        return NULL;
     arena_reset(&v->mem);
     int problem = d->host.read(d->host.arg, n->name, &v->mem, &says);
 

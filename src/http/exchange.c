@@ -2,8 +2,8 @@
 
 #include "http/http_stream.h"
 #include "http/json.h"
-#include "http/session.h"
-#include "shell/clock.h"
+#include "http/rights.h"
+#include "trust/sieve.h"
 #include "wire/text.h"
 
 #include <inttypes.h>
@@ -122,6 +122,19 @@ static void settle(struct exchange *x, uint64_t index)
     cache_put(&x->hub->cache, x->raw, x->answer.index, x->answer.type, buf_bytes(&x->answer.body));
 }
 
+/* False: his token is no longer good, and the answer says so. */
+static bool enter(struct exchange *x)
+{
+    enum bearer_problem problem = rights_enter(x);
+
+    if (!problem)
+        return true;
+    end_writing(x);
+    x->state = EXCHANGE_READY;
+    rights_refuse_token(x, problem);
+    return false;
+}
+
 static void handle(struct exchange *x)
 {
     x->state = EXCHANGE_READY;
@@ -130,76 +143,12 @@ static void handle(struct exchange *x)
         return;
     }
     x->hub->directory.torn = false;
-    x->match.route->handle(x);
+    if (!enter(x))
+        return;
+    if (rights_pass_route(x))
+        x->match.route->handle(x);
+    rights_leave(x);
     settle(x, x->answer.about ? x->answer.about->index : 0);
-}
-
-bool exchange_is_token(const struct exchange *x, struct bytes is)
-{
-    struct bytes want = x->hub->token;
-    unsigned differ = is.len != want.len;
-
-    for (size_t i = 0; i < want.len && !(is.len != want.len); i++)
-        differ |= is.data[i] ^ want.data[i];
-    return !differ;
-}
-
-static bool has_token(const struct exchange *x)
-{
-    return exchange_is_token(x, x->token.len ? x->token : target_get(&x->target, "token"));
-}
-
-/* Other ports of this host are the same site to a browser, and so are sent its cookies. */
-static bool has_session(const struct exchange *x)
-{
-    return x->session.len > 0 && !x->from_page && !x->stranger.len &&
-           session_holds(x->session, x->hub->token, clock_wall_us());
-}
-
-bool exchange_is_trusted(const struct exchange *x)
-{
-    return !x->hub->token.len || has_token(x) || has_session(x);
-}
-
-/* 0, or 1: the answer is that it came to somebody else. */
-static int check_host(struct exchange *x)
-{
-    if (!x->stranger.len || (x->hub->token.len && has_token(x)))
-        return 0;
-    answer_error(
-        x, 421, "unknown_host",
-        "this server is not known as " BYTES_FMT
-        ": use an address or the host's name, bring the token, or start kithd with --http-name NAME",
-        BYTES_ARG(x->stranger));
-    return 1;
-}
-
-/* 0, or 1: the answer is that it may not. */
-static int check_right(struct exchange *x)
-{
-    enum route_effect effect = x->match.route->effect;
-    bool change = effect == ROUTE_CHANGES;
-
-    if (effect == ROUTE_OPEN)
-        return 0;
-    if ((change || x->upgrades) && x->from_page) {
-        answer_error(x, 403, "not_allowed", "pages of other sites change and follow nothing here");
-        return 1;
-    }
-    if (!x->hub->token.len || (x->from_here && effect == ROUTE_READS))
-        return 0;
-    if (change && !x->from_here && !x->secure) {
-        answer_error(x, 403, "not_allowed",
-                     "without TLS changes are taken from this host only: the token would go over "
-                     "the network in the clear");
-        return 1;
-    }
-    if (exchange_is_trusted(x))
-        return 0;
-    answer_error(x, 403, "not_allowed",
-                 "this needs the token of this peer (http.token in the data folder of kithd), as "
-                 "X-Consul-Token or as a bearer token");
-    return 1;
 }
 
 static void refuse_method(struct exchange *x)
@@ -228,14 +177,14 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
         answer_error(x, 400, "bad_request", "the path or its query cannot be read");
         return;
     }
-    if (check_host(x) != 0)
+    if (rights_identify(x) != 0)
         return;
     r = route_find(&x->match, tables, x->method, &x->target);
     if (r == ROUTE_METHOD)
         refuse_method(x);
     else if (r != 0)
         answer_error(x, 404, "not_found", "there is nothing at this path");
-    else if (check_right(x) == 0)
+    else if (rights_admit(x) == 0)
         handle(x);
     finish(x);
 }
@@ -316,7 +265,10 @@ void exchange_resume(struct exchange *x)
     }
     if (x->each) {
         x->hub->directory.torn = false;
+        if (!enter(x))
+            return;
         write_slice(x);
+        rights_leave(x);
         settle(x, x->answer.index);
         finish(x);
         return;
@@ -349,7 +301,7 @@ static bool answer_kept(struct exchange *x, const struct resource *r)
 {
     const struct cache_entry *e = cache_find(&x->hub->cache, x->raw, r->index);
 
-    if (!e)
+    if (!e || x->hub->directory.who)
         return false;
     answer_text(x, e->type, "");
     buf_append(&x->answer.body, e->body.data, e->body.len);
@@ -460,9 +412,23 @@ static uint64_t told_by(struct exchange *x, enum wire_kind kind, struct bytes pa
 static void take(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     uint64_t told = told_by(x, kind, payload);
+    struct buf sifted = {0};
 
     x->told = told > x->told ? told : x->told;
-    x->answered(x, kind, payload);
+    /* A change is done by now, whatever has become of his token. */
+    if (x->match.route->effect == ROUTE_CHANGES && kind == WIRE_DONE) {
+        x->answered(x, kind, payload);
+    } else if (enter(x)) {
+        const struct authority_subject *who = x->hub->directory.who;
+
+        if (who && !x->unsifted && sieve_answer(who, kind, payload, &sifted)) {
+            payload = arena_bytes(&x->mem, buf_bytes(&sifted));
+            x->answer.filtered = true;
+        }
+        x->answered(x, kind, payload);
+        rights_leave(x);
+    }
+    buf_deinit(&sifted);
     if (!x->told || x->state != EXCHANGE_READY)
         return;
     x->until_us = x->hub->now_us + EXCHANGE_CATCH_UP_US;

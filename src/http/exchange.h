@@ -6,12 +6,7 @@
  * it asks the peer (exchange_ask()), and what the peer says is made an answer by another function. It never
  * blocks, and keeps nothing between calls but what is in here.
  *
- * Who may: reads are for every process of this host, and for those of other hosts that bring the token (as
- * X-Consul-Token, as a bearer token, or as the parameter `token`); changes are for all that bring it, from other hosts
- * by TLS only, since they would send it over the network in the clear. A browser that has signed in brings a cookie
- * instead (session.h), which counts for pages of this server only. No page of another site changes anything, whatever
- * it has got, nor opens a WebSocket, which its browser would let it read. By a name that is not this server's
- * (allowed_hosts.h) nothing is answered without the token, also with --insecure: a page may have sent that.
+ * Who may ask what is decided by rights.h.
  *
  * Below /api an answer to a GET has an ETag, which is its index where it has one, else a hash of what it says; whoever
  * brings it back as If-None-Match is told 304. An answer of the peer has no index, nobody tells when it changes:
@@ -27,6 +22,7 @@
 #include "http/key_cache.h"
 #include "http/route.h"
 #include "shell/times.h"
+#include "trust/rolebook.h"
 #include "wire/wire.h"
 
 #define EXCHANGE_WAIT_US     (5 * KITH_MIN) /* for a change, when the client does not say; as Consul */
@@ -47,6 +43,7 @@
 #define HUB_CLASSES 6
 
 struct messages;
+struct sockaddr;
 struct happenings;
 struct held;
 
@@ -55,16 +52,22 @@ struct hub { /* what all exchanges share; the HTTP thread's */
     struct key_cache key_cache;
     struct event_list events;
     struct cache cache;
-    struct held *held;             /* the lookup file (client/held.h) */
-    struct messages *messages;     /* streams of them (messages.h) */
-    struct happenings *happenings; /* what happens (happenings.h) */
-    struct ulid self;
+    struct held *held;                /* the lookup file (client/held.h) */
+    struct messages *messages;        /* streams of them (messages.h) */
+    struct happenings *happenings;    /* what happens (happenings.h) */
+    struct rolebook rolebook;         /* as the peer tells it */
+    bool rolebook_due;                /* it has not told all of it yet */
+    struct authority_subject subject; /* of the exchange that is looked at (rights.h) */
+    struct token_bucket told;         /* of the refusals that the peer hears of */
+    uint64_t untold;                  /* those since the last one that it did not */
+    void (*tell)(void *arg, enum wire_kind kind, struct bytes payload); /* it does not answer */
+    struct ulid self, cluster;
     const char *name;    /* of this host */
     const char *address; /* ADDR:PORT that is listened on first */
     const char *version;
-    const char *datacenter;         /* as Consul's clients call the cluster */
-    struct bytes token;             /* who may change things; empty: everybody may (--insecure) */
-    kith_time now_us;               /* monotonic, of this turn */
+    const char *datacenter; /* as Consul's clients call the cluster */
+    struct bytes token;     /* of who may do everything; empty: everybody may (--insecure) */
+    kith_time now_us;       /* monotonic, of this turn */
     kith_time (*age_us)(void *arg); /* since the peer's thread last said that all is so */
     /* Opens the access log anew and reads the certificate again. 0, or 1: the former one stays, and *why says so. */
     int (*reload)(void *arg, struct buf *why);
@@ -91,6 +94,8 @@ enum exchange_state {
     EXCHANGE_WRITING,   /* goes on with its answer when others were served */
 };
 
+enum exchange_as { EXCHANGE_GUEST, EXCHANGE_OWNER, EXCHANGE_HOLDER }; /* who asks: rights.h */
+
 struct exchange;
 struct http_stream;
 /* The peer's answer: a message of this kind; `failed` is answered before. */
@@ -116,6 +121,7 @@ struct answer {
     const char *cookie;                  /* Set-Cookie; likewise */
     const struct answer_header *headers; /* static, further ones; NULL is the name of the last */
     struct bytes standing;               /* static, the content in place of `body`; or empty */
+    bool filtered;                       /* who asks may not see all of it */
     bool last;                           /* the connection ends with it */
     uint64_t tag;                        /* ETag; 0: none */
     struct buf body;
@@ -135,15 +141,21 @@ struct exchange {
     struct bytes raw; /* target, as it came */
     struct target target;
     struct route_match match;
-    struct buf body;         /* of the request */
-    struct bytes token;      /* that it came with; empty: none */
-    bool from_here;          /* from a process of this host */
-    bool secure;             /* by TLS */
-    bool upgrades;           /* it asks for a WebSocket */
-    bool from_page;          /* a browser says that a page of another site asks */
-    bool consul;             /* below /v1: errors as Consul's */
-    bool tagged;             /* below /api and /ui: its answers have an ETag */
-    struct bytes session;    /* of a browser that has signed in (session.h); empty: none */
+    struct buf body;               /* of the request */
+    struct bytes token;            /* that it came with; empty: none */
+    const struct sockaddr *client; /* its address; NULL: not known */
+    enum exchange_as as;
+    struct key32 holder;         /* the hash of his token */
+    enum bearer_problem problem; /* with the token that it came with */
+    bool stray;                  /* that is neither known nor one of Kith's */
+    bool unsifted;               /* the peer's answer is for the handler, and not shown as it is */
+    bool from_here;              /* from a process of this host */
+    bool secure;                 /* by TLS */
+    bool upgrades;               /* it asks for a WebSocket */
+    bool from_page;              /* a browser says that a page of another site asks */
+    bool consul;                 /* below /v1: errors as Consul's */
+    bool tagged;                 /* below /api and /ui: its answers have an ETag */
+    struct bytes session;        /* of a browser that has signed in (session.h); empty: none */
     struct bytes stranger;   /* Host: a name that this server does not answer to; empty: it does */
     struct bytes known;      /* If-None-Match; empty: none */
     struct bytes last_event; /* Last-Event-ID; empty: none */
@@ -209,11 +221,6 @@ void exchange_catch_up(struct exchange *x, uint64_t number);
  * when nothing changed. One is written at a time: those that wait for that hold no more than their begin. What it is
  * about stays for as long as the exchange; `node` likewise. */
 void exchange_write(struct exchange *x, const struct ulid *node, exchange_each *each, char bracket);
-
-/* Whether it may do all: it brings the token or a session, or none is needed. */
-bool exchange_is_trusted(const struct exchange *x);
-/* Whether this is the token; takes as long whatever it is. */
-bool exchange_is_token(const struct exchange *x, struct bytes token);
 
 /* An empty answer of JSON, to be written into the body. */
 struct buf *answer_json(struct exchange *x);

@@ -65,6 +65,13 @@ static int reload(void *arg, struct buf *why)
     return h->tls ? tls_reload(h->tls, why) : 0;
 }
 
+static void tell(void *arg, enum wire_kind kind, struct bytes payload)
+{
+    struct http *h = arg;
+
+    (void)ask_send(h->ask, kind, payload, /* within_us= */ 0);
+}
+
 static void woken(void *arg, struct watcher *w)
 {
     struct http *h = arg;
@@ -160,6 +167,8 @@ struct http *http_open(const struct http_config *config, struct buf *why)
                           .now_us = clock_now_us(),
                           .age_us = age_us,
                           .reload = reload,
+                          .tell = tell,
+                          .rolebook_due = true,
                           .arg = h,
                           .more_metrics = config->more_metrics,
                           .more_arg = config->more_arg};
@@ -221,6 +230,7 @@ void http_stop(struct http *h)
     key_cache_deinit(&h->hub.key_cache);
     directory_deinit(&h->hub.directory);
     cache_deinit(&h->hub.cache);
+    rolebook_deinit(&h->hub.rolebook);
     allowed_hosts_free(h->hosts);
     access_log_close(h->log);
     tls_close(h->tls);
@@ -230,12 +240,23 @@ void http_stop(struct http *h)
 
 /* ---- the thread ---- */
 
+static void take_rolebook(struct hub *hub, const struct effect_keys *e)
+{
+    hub->cluster = e->cluster;
+    for (uint32_t i = 0; i < e->access_n; i++)
+        rolebook_take(&hub->rolebook, (enum table_id)e->access[i].table, e->access[i].key,
+                      e->access[i].value);
+    if (e->whole || e->keys_n || e->sessions_n)
+        hub->rolebook_due = false;
+}
+
 static void take(struct http *h, const struct effect *e)
 {
     if (e->kind == EFFECT_LOOKUP) {
         held_look(h->held); /* it may be in a file that took the place of the one before */
         directory_tell(&h->hub.directory, &e->lookup);
     } else if (e->kind == EFFECT_KEYS) {
+        take_rolebook(&h->hub, &e->keys);
         key_cache_tell(&h->hub.key_cache, &e->keys);
     }
 }

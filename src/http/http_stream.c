@@ -4,6 +4,7 @@
 #include "http/happenings.h"
 #include "http/json.h"
 #include "http/messages.h"
+#include "http/rights.h"
 #include "http/show.h"
 
 struct follow {
@@ -13,7 +14,8 @@ struct follow {
 
 struct http_stream {
     struct hub *hub;
-    uint64_t position; /* all that changed until then has been told */
+    struct exchange *exchange; /* whose rights count; NULL: all is told */
+    uint64_t position;         /* all that changed until then has been told */
     uint64_t whole;    /* telling all: the position that has been reached with that; 0: it is not */
     bool begun;        /* of telling all */
     bool told_members; /* likewise */
@@ -123,6 +125,11 @@ void http_stream_resume(struct http_stream *s, uint64_t position)
     s->whole = 0;
 }
 
+void http_stream_for(struct http_stream *s, struct exchange *x)
+{
+    s->exchange = x;
+}
+
 void http_stream_end(struct http_stream *s, const char *why)
 {
     s->end = why;
@@ -146,6 +153,8 @@ static void open(struct http_stream_message *m, const char *name, uint64_t index
 static void tell_service(struct http_stream *s, struct bytes name, uint64_t index,
                          struct http_stream_message *m)
 {
+    if (!directory_shows(&s->hub->directory, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, name))
+        return;
     open(m, "service", index);
     json_text_of(&m->json, "service", name);
     json_name(&m->json, "endpoints");
@@ -256,6 +265,8 @@ static bool next_changed(struct http_stream *s, struct http_stream_message *m)
     if (!n)
         return false;
     s->changed = n->resource.index;
+    if (!directory_shows(&s->hub->directory, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
+        return true;
     open(m, "changed", s->changed);
     m->position = 0;
     json_text_of(&m->json, "service", n->name);
@@ -278,6 +289,9 @@ static bool next_happening(struct http_stream *s, struct http_stream_message *m)
     if (!item)
         return next_changed(s, m);
     s->position = item->position;
+    if (!directory_shows(&s->hub->directory, ACCESS_RIGHT_SEE, OBJECT_KIND_CLUSTER,
+                         (struct bytes){0}))
+        return true;
     m->name = "happened";
     m->position = item->position;
     buf_append(&m->json, item->json.data, item->json.len);
@@ -300,6 +314,25 @@ static bool next(struct http_stream *s, struct http_stream_message *m)
     return true;
 }
 
+/* What he may not see makes no message, and the next thing is looked at. */
+static bool next_allowed(struct http_stream *s, struct http_stream_message *m)
+{
+    enum bearer_problem problem = s->exchange ? rights_enter(s->exchange) : BEARER_GOOD;
+    const struct authority_subject *who = s->hub->directory.who;
+    bool some = false;
+
+    if (problem)
+        s->end = bearer_problem_text(problem);
+    else if (who && s->box && !mailbox_is_allowed(s->box, who))
+        s->end = "the roles of this token allow these topics no longer";
+    m->name = NULL;
+    while (!s->end && !m->name && (some = next(s, m)))
+        ;
+    if (s->exchange)
+        rights_leave(s->exchange);
+    return some;
+}
+
 bool http_stream_next(struct http_stream *s, struct http_stream_message *m)
 {
     struct directory *d = &s->hub->directory;
@@ -307,7 +340,7 @@ bool http_stream_next(struct http_stream *s, struct http_stream_message *m)
     if (s->ended)
         return false;
     d->torn = false;
-    bool some = !s->end && next(s, m);
+    bool some = !s->end && next_allowed(s, m);
 
     if (d->torn) { /* an empty list would say that there is nothing */
         buf_reset(&m->json);

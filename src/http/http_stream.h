@@ -42,6 +42,8 @@ struct http_stream *http_stream_of_messages(struct hub *hub, struct mailbox *box
 struct http_stream *http_stream_of_happenings(struct hub *hub);
 void http_stream_free(struct http_stream *s); /* may be NULL */
 
+/* It tells what the client of this exchange may see, and ends when his token does. */
+void http_stream_for(struct http_stream *s, struct exchange *x);
 /* What changed later than this is told. Without it: all is. */
 void http_stream_resume(struct http_stream *s, uint64_t position);
 /* The next message is the last one. */

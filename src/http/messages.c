@@ -192,6 +192,11 @@ bool mailbox_next(struct mailbox *b, struct http_stream_message *ret)
     return true;
 }
 
+bool mailbox_is_allowed(const struct mailbox *b, const struct authority_subject *who)
+{
+    return authority_hears(who, b->request.patterns, b->request.patterns_n);
+}
+
 struct resource *mailbox_news(struct mailbox *b)
 {
     return &b->news;

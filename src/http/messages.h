@@ -43,6 +43,7 @@ kith_time messages_deadline(const struct messages *m);
 struct mailbox *mailbox_new(struct messages *m, const struct subscribe *request);
 void mailbox_free(struct mailbox *b); /* and ends the subscription */
 
+bool mailbox_is_allowed(const struct mailbox *b, const struct authority_subject *who);
 /* As http_stream_next(). */
 bool mailbox_next(struct mailbox *b, struct http_stream_message *ret);
 /* Woken when there is something again. */

@@ -1,6 +1,7 @@
 #include "http/replies.h"
 
 #include "base/mem.h"
+#include "http/rights.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -83,6 +84,9 @@ static void add_headers(struct MHD_Response *r, const struct exchange *x, int64_
         MHD_add_response_header(r, MHD_HTTP_HEADER_RETRY_AFTER, a->retry);
     if (a->last)
         MHD_add_response_header(r, MHD_HTTP_HEADER_CONNECTION, "close");
+    if (a->filtered)
+        MHD_add_response_header(
+            r, x->consul ? "X-Consul-Results-Filtered-By-ACLs" : "X-Kith-Filtered", "true");
     if (a->next)
         MHD_add_response_header(r, "X-Kith-Cursor", a->next);
     if (a->tag)
@@ -104,11 +108,18 @@ static void add_headers(struct MHD_Response *r, const struct exchange *x, int64_
 
 /* ---- what is kept ---- */
 
+/* He gets what anybody on this host gets. An answer that a token in the path was filtered for is not kept. */
+static bool is_anybody(const struct hub *hub, const struct exchange *x)
+{
+    return !hub->rolebook.anonymous && !x->session.len &&
+           (!x->token.len || rights_is_own_token(x, x->token));
+}
+
 bool replies_find(struct replies *r, const struct exchange *x, struct bytes raw, struct reply *ret)
 {
     const struct answer_cache *k = &r->kept[cache_place(raw)];
 
-    if (x->method != METHOD_GET || x->known.len || x->stranger.len ||
+    if (x->method != METHOD_GET || x->known.len || x->stranger.len || !is_anybody(r->hub, x) ||
         (r->hub->token.len && !x->from_here) || k->index != r->hub->directory.index ||
         !k->reply.response || !bytes_equal(buf_bytes(&k->asked), raw) || k->age_ms != age_ms(r))
         return false;

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "http/ask.h"
 #include "http/replies.h"
+#include "http/rights.h"
 #include "http/tls.h"
 #include "shell/clock.h"
 
@@ -175,6 +176,18 @@ static enum MHD_Result respond(struct visit *v)
     return send_reply(v, v->x.answer.status, replies_make(v->server->replies, &v->x));
 }
 
+static uint64_t ask_for(const struct server *s, const struct exchange *x)
+{
+    struct buf wrapped = {0};
+    uint64_t number =
+        rights_wrap(x, &wrapped)
+            ? ask_send(s->config->ask, WIRE_BEARING, buf_bytes(&wrapped), x->within_us)
+            : ask_send(s->config->ask, x->ask, buf_bytes(&x->question), x->within_us);
+
+    buf_deinit(&wrapped);
+    return number;
+}
+
 /* An answer, or what is to be waited for; a question goes out to the peer. */
 static enum MHD_Result go_on(struct visit *v)
 {
@@ -194,7 +207,7 @@ static enum MHD_Result go_on(struct visit *v)
         answer_error(x, 429, "busy",
                      "too many requests wait at this peer: try again, or ask another");
     } else if (x->state == EXCHANGE_ASKING) {
-        v->number = ask_send(s->config->ask, x->ask, buf_bytes(&x->question), x->within_us);
+        v->number = ask_for(s, x);
         if (!v->number) {
             x->state = EXCHANGE_READY;
             answer_error(x, 503, "busy", "this peer has too much to do: try again");

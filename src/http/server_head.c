@@ -164,6 +164,7 @@ static void read_client(struct visit *v, const char *method)
     const union MHD_ConnectionInfo *client =
         MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
 
+    v->x.client = client ? client->client_addr : NULL;
     v->x.from_here = client && listen_is_own(client->client_addr, server_descriptor(v));
     if (server_config_of(v)->log) {
         snprintf(v->method, sizeof(v->method), "%s", method);

@@ -45,3 +45,48 @@ bool session_holds(struct bytes value, struct bytes token, kith_time now_us)
     buf_deinit(&right);
     return !differ;
 }
+
+/* ---- of holders: "HOLDER-SECONDS.HASH" ---- */
+
+#define HOLDER_LEN (2 * sizeof(struct key32))
+
+/* What its hash is made with. */
+static struct key32 key_of(struct bytes holder_text, struct bytes token)
+{
+    struct key32 key;
+
+    keys_mac(&key, token, CONTEXT " of a holder", holder_text);
+    return key;
+}
+
+void session_holder_value(struct buf *out, const struct key32 *holder, struct bytes token,
+                          kith_time until_us)
+{
+    size_t at = out->len;
+
+    for (size_t i = 0; i < sizeof(holder->b); i++)
+        buf_printf(out, "%02x", holder->b[i]);
+    struct key32 key = key_of(bytes_of(out->data + at, HOLDER_LEN), token);
+
+    buf_byte(out, '-');
+    session_value(out, bytes_of(key.b, sizeof(key.b)), until_us);
+}
+
+static uint8_t digit(uint8_t c)
+{
+    return (uint8_t)(c <= '9' ? c - '0' : c - 'a' + 10);
+}
+
+bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us)
+{
+    if (value.len <= HOLDER_LEN || value.data[HOLDER_LEN] != '-')
+        return false;
+    struct key32 key = key_of(bytes_of(value.data, HOLDER_LEN), token);
+
+    if (!session_holds(bytes_of(value.data + HOLDER_LEN + 1, value.len - HOLDER_LEN - 1),
+                       bytes_of(key.b, sizeof(key.b)), now_us))
+        return false;
+    for (size_t i = 0; i < sizeof(ret->b); i++) /* they are digits: this server wrote them */
+        ret->b[i] = (uint8_t)(digit(value.data[2 * i]) << 4 | digit(value.data[2 * i + 1]));
+    return true;
+}

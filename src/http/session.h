@@ -10,7 +10,7 @@
  */
 #include "base/buf.h"
 #include "base/time.h"
-#include "base/ulid.h"
+#include "wire/value.h"
 
 #define SESSION_US        (7 * 24 * KITH_HOUR)
 #define SESSION_NAME_SIZE 32
@@ -23,5 +23,10 @@ void session_value(struct buf *out, struct bytes token, kith_time until_us);
 
 /* Whether it was given for this token, and is good still. */
 bool session_holds(struct bytes value, struct bytes token, kith_time now_us);
+
+/* The same for the holder of another token: it names the hash of that, and is good for as long as that is. */
+void session_holder_value(struct buf *out, const struct key32 *holder, struct bytes token,
+                          kith_time until_us);
+bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us);
 
 #endif

@@ -7,6 +7,8 @@ void show_members(struct buf *out, struct directory *d)
 {
     json_open(out, '[');
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
+        if (!directory_shows_node(d, m->says.name))
+            continue;
         json_open(out, '{');
         json_ulid_of(out, "id", &m->says.id);
         json_text_of(out, "name", m->says.name);

@@ -58,6 +58,17 @@ void native_alert_rules(struct exchange *x);
 void native_alert_file(struct exchange *x);      /* what was put, as a file */
 void native_put_alert_rules(struct exchange *x); /* a file, as `kith alerts rules` takes it */
 void native_check_alert_rules(struct exchange *x);
+/* Who may do what: access.c. */
+void native_whoami(struct exchange *x);
+void native_can(struct exchange *x);
+void native_roles(struct exchange *x);
+void native_role(struct exchange *x);
+void native_put_roles(struct exchange *x);
+void native_drop_role(struct exchange *x);
+void native_tokens(struct exchange *x);
+void native_create_token(struct exchange *x);
+void native_revoke_token(struct exchange *x);
+
 void native_heals(struct exchange *x); /* `all` */
 void native_heal_on(struct exchange *x);
 void native_heal_off(struct exchange *x);

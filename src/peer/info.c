@@ -34,8 +34,7 @@ bool info_receive(struct info_about *about, struct turn *t, const struct incomin
 {
     if (in->envelope->kind != WIRE_GET_INFO && in->envelope->kind != WIRE_PING)
         return false;
-    struct authority_subject who = {.kind = in->who.kind};
-    if (!may(&who, AUTHORITY_READ, (struct bytes){0})) {
+    if (!authority_sends(in->who.kind, AUTHORITY_READ)) {
         turn_fail(t, in, FAIL_CODE_NOT_ALLOWED, "this key may not read");
         return true;
     }

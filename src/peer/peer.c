@@ -85,8 +85,7 @@ static bool leave_receive(struct peer *p, struct turn *t, const struct incoming 
 {
     if (in->envelope->kind != WIRE_LEAVE)
         return false;
-    struct authority_subject who = {.kind = in->who.kind};
-    if (!may(&who, AUTHORITY_MEMBER, (struct bytes){0})) {
+    if (!authority_sends(in->who.kind, AUTHORITY_MEMBER)) {
         turn_fail(t, in, FAIL_CODE_NOT_ALLOWED, "this key may not make the host leave");
         return true;
     }
@@ -130,16 +129,20 @@ static void receive(struct peer *p, struct turn *t, const struct event_frame *e)
                           .socket = e->socket,
                           .route = e->route,
                           .from = e->from};
-    if (!gossip_identify(p->gossip, t, e, &frame.envelope, &in.who))
+    if (!gossip_identify(p->gossip, t, e, &frame.envelope, &in.who)) {
+        control_turned_away(p->control, t, &in);
         return;
+    }
     info_count(&p->about, frame.envelope.lane, e->frame.len);
+    if (!control_admit(p->control, t, &in))
+        return;
     bool known = store_watch_refuses(&p->disk, t, &in) ||
                  stream_gate_receive(p->members, t, &in, e) || receive_gossip(p, t, &in) ||
                  sync_receive(p->sync, t, &in) || control_receive(p->control, t, &in) ||
                  leave_receive(p, t, &in) || info_receive(&p->about, t, &in);
     if (!known && in.who.kind != PRINCIPAL_KIND_NODE)
         turn_fail(t, &in, FAIL_CODE_BAD_REQUEST, "unknown kind of request: %u",
-                  (unsigned)frame.envelope.kind);
+                  (unsigned)in.envelope->kind);
 }
 
 static void stored(struct peer *p, struct turn *t, uint64_t token, struct effects *ret)
@@ -311,6 +314,14 @@ static bool tell(struct peer *p, struct turn *t)
     return tell_overdue(p, t) || n > 0;
 }
 
+/* Whoever may listen no longer unsubscribes, as if by itself. */
+static void end_subscriptions(struct peer *p, struct turn *t)
+{
+    struct incoming in;
+    while (control_take_unsubscribe(p->control, t, &in))
+        (void)gossip_receive(p->gossip, t, &in);
+}
+
 /* Until no row changes and nothing is left to decide. */
 static void settle(struct peer *p, struct turn *t)
 {
@@ -396,6 +407,7 @@ static bool live(struct peer *p, struct turn *t, const struct event *event, stru
         begin_anew(p, t, stamp);
         return false;
     }
+    end_subscriptions(p, t);
     bool ends = end(p, t);
     settle(p, t);
     peer_cross(p->gossip, p->control, t);

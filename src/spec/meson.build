@@ -2,7 +2,7 @@
 kith_spec = static_library(
     'kith_spec',
     files(
-        'alert_file.c', 'heal_file.c', 'map_file.c', 'residency_file.c', 'rule_file.c', 'rule_subject.c',
+        'alert_file.c', 'heal_file.c', 'map_file.c', 'residency_file.c', 'role_file.c', 'rule_file.c', 'rule_subject.c',
         'alert_when.c',
         'abroad_keys.c',
         'artifact_keys.c',
@@ -34,10 +34,10 @@ kith_spec = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_wire_dep, kith_flags_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
+    dependencies: [kith_wire_dep, kith_flags_dep, kith_trust_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
 )
 kith_spec_dep = declare_dependency(
     link_with: kith_spec,
     include_directories: kith_inc,
-    dependencies: [kith_wire_dep, kith_flags_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
+    dependencies: [kith_wire_dep, kith_flags_dep, kith_trust_dep, kith_graph_dep, kith_calendar_dep, kith_rules_dep, kith_calls_dep, fyaml],
 )

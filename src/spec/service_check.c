@@ -75,7 +75,8 @@ static void check_slot(struct schema_context *c, const struct service_spec *spec
 static void check_variable(struct schema_context *c, const struct service_spec *spec,
                            const struct variable *v, bool in_file, struct spec_at at)
 {
-    static const char *const plain[] = {"addr", "instance", "slot", "data", "devices", "$"};
+    static const char *const plain[] = {"addr",    "instance", "slot", "data",
+                                        "devices", "token",    "$"};
 
     if (!v->closed) {
         spec_error(c->errors, at, "${ without }: write ${addr}, for example");
@@ -111,7 +112,7 @@ static void check_variable(struct schema_context *c, const struct service_spec *
         spec_error(
             c->errors, at,
             "unknown variable; there are ${addr}, ${port.NAME}, ${endpoint.SERVICE}, "
-            "${mesh.SERVICE}, ${messages.key}, ${messages.authority}, ${instance}, ${slot}, ${slot.N.PORT}, ${data}, ${devices} and ${artifact}; a literal "
+            "${mesh.SERVICE}, ${messages.key}, ${messages.authority}, ${token}, ${instance}, ${slot}, ${slot.N.PORT}, ${data}, ${devices} and ${artifact}; a literal "
             "${ is written ${$}{");
     }
 }

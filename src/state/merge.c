@@ -2,6 +2,7 @@
 
 #include "state/hash.h"
 #include "state/table.h"
+#include "wire/gen/access.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/secret.h"
 
@@ -53,6 +54,10 @@ static const struct table_law laws[] = {
     [TABLE_ID_BRIDGE] = {&bridge_row_struct, RULE_MAJOR, false, 1, 64},
     [TABLE_ID_REMOTE] = {&remote_service_struct, RULE_STAMP, false, 1, STATE_KEY_MAX},
     [TABLE_ID_REALM] = {&realm_row_struct, RULE_MAJOR, false, 1, 64},
+    [TABLE_ID_ROLE] = {&role_row_struct, RULE_MAJOR, false, 1, ROLE_ROW_NAME_MAX},
+    [TABLE_ID_TOKEN] = {&token_row_struct, RULE_MAJOR, false, 32, 32},
+    [TABLE_ID_LOGIN] = {&login_row_struct, RULE_MAJOR, false, 1, LOGIN_ROW_NAME_MAX},
+    [TABLE_ID_APP_TOKEN] = {&token_row_struct, RULE_OWN, false, 48, 48},
     [TABLE_ID_BRIDGE_STATE] = {&bridge_state_row_struct, RULE_OWN, false, 17, 80},
     [TABLE_ID_ALERT] = {/* by key */ NULL, RULE_STAMP, false, 1, STATE_KEY_MAX},
 };

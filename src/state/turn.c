@@ -21,8 +21,12 @@ void turn_reply(struct turn *t, const struct incoming *in, enum wire_kind kind,
     if (in->route == 0)
         return;
     uint64_t before = effects_wait(t->out, wait);
+    struct buf sifted = {0};
 
+    if (in->sift && in->sift(in->rights, kind, payload, &sifted))
+        payload = buf_bytes(&sifted);
     post_reply(t->post, t->out, in->route, kind, payload, in->envelope->correlation);
+    buf_deinit(&sifted);
     effects_wait(t->out, before);
 }
 

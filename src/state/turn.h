@@ -14,6 +14,7 @@
 struct state;
 struct journal;
 struct loads;
+struct authority_subject;
 
 /* Who is behind a frame, decided before any part sees it. */
 struct principal {
@@ -30,6 +31,11 @@ struct incoming {
     enum socket_role socket;
     uint64_t route;    /* 0: cannot be answered */
     struct bytes from; /* text address or URI */
+    const struct authority_subject
+        *rights; /* of a client, for this step (control/access/door.h); else NULL */
+    /* Leaves out of an answer what it may not see. True: *out is to be sent in its place. NULL: it sees all. */
+    bool (*sift)(const struct authority_subject *who, enum wire_kind kind, struct bytes payload,
+                 struct buf *out);
 };
 
 /* What a member can prove its cluster with to others; all zero before it is one, and without keys. */

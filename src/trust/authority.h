@@ -1,19 +1,78 @@
 #ifndef KITH_TRUST_AUTHORITY_H
 #define KITH_TRUST_AUTHORITY_H
 /*
- * The one question behind every command and frame, whatever socket it came through: may this
- * principal do that to this object?
+ * The one question behind every request, whatever door it came through: may this principal do that to this object?
  *
- * Local (whoever may open the daemon's ipc socket) and operators may do everything that people do; only local may name
- * files of the host. A node gossips, and hands on what its own clients asked. A client reads, publishes and subscribes.
- * Nobody says hello and nothing else. A revoked key may do nothing, hello included. What is not listed is refused.
+ * A principal has roles (rolebook.h says which), and a role has rules: a right on an object, or on all objects whose
+ * names begin alike. Within a role the longest rule that fits decides, and of two that are as long `deny`, then the
+ * higher right. Roles add up, but one whose rule says `deny` beats all others. The policies of a principal are read as
+ * one role, as Consul reads them. What no rule allows is refused.
+ *
+ * Before that question comes one of the protocol: which frames does this kind of connection send at all? Local (whoever
+ * may open the daemon's ipc socket) and operators send all that people do; only local may name files of the host. A
+ * node gossips, and hands on what its own clients asked. A client reads, publishes and subscribes. Nobody says hello,
+ * or shows a token.
  */
+#include "base/token_bucket.h"
+#include "wire/gen/access.h"
 #include "wire/gen/kinds.h"
 #include "wire/gen/trust.h"
 
+#define AUTHORITY_ROLES_MAX 128u /* of one principal, with all that they include */
+
+/* A role as one principal has it. */
+struct authority_role {
+    struct bytes name;
+    const struct role_row *row; /* NULL: it has no rules but those that go with its name */
+    /* Of app:NAME and host:NAME: it may write this, and see all services (and of a service, all hosts). Else of kind
+     * any. */
+    struct access_object identity;
+};
+
+struct authority_subject { /* borrows from the rolebook, until that changes */
+    struct bytes name;
+    const struct token_row *token; /* NULL: it has none */
+    struct access_limits limits;
+    struct token_bucket *pace; /* of its requests; NULL: they are not counted */
+    uint32_t roles_n;
+    struct authority_role roles[AUTHORITY_ROLES_MAX];
+};
+
+struct authority_verdict {
+    bool allowed;
+    struct bytes role;       /* as people know it; empty: no rule is about the object */
+    struct access_rule rule; /* of that role, which decided */
+};
+
+/* Of an object with `prefix` the question is about every name that begins so, whether there is such a thing or not.
+ * In the names of topics . and / are the same, and a rule about `a.*` is about `a` too. `why` may be NULL. */
+bool may(const struct authority_subject *who, enum access_right right, struct access_object object,
+         struct authority_verdict *why);
+
+/* One thing; all of a kind, or with OBJECT_KIND_ANY all there is. */
+struct access_object authority_one(enum object_kind kind, struct bytes name);
+struct access_object authority_all(enum object_kind kind);
+
+/* All topics that a pattern or a subject can stand for: those that begin as it does up to its first wildcard. */
+struct access_object authority_topics(struct bytes pattern);
+/* The same of a subscription, in which `a.#` stands for `a` too. Returns how many objects that takes. */
+uint32_t authority_heard(struct bytes pattern, struct access_object ret[2]);
+/* It may read all of these. */
+bool authority_hears(const struct authority_subject *who, const struct bytes *patterns, uint32_t n);
+
+/* With the rules that go with its name, and as a policy where it is read as one; in mem. */
+struct role_row authority_role_shown(const struct authority_role *role, struct arena *mem);
+
+/* It may do everything to everything. */
+bool authority_is_admin(const struct authority_subject *who);
+/* Counts a request. False: it is one more than its roles allow in a second. */
+bool authority_keeps_pace(const struct authority_subject *who, kith_time now_us);
+
+/* ---- which frames ---- */
+
 enum authority_verb {
     AUTHORITY_NOTHING,   /* no verb of ours: refused to everyone */
-    AUTHORITY_HELLO,     /* ask to be admitted */
+    AUTHORITY_HELLO,     /* ask to be admitted, or show a token */
     AUTHORITY_GOSSIP,    /* membership, records, repair */
     AUTHORITY_FORWARD,   /* hand on a client's request; what is in it is asked about again */
     AUTHORITY_ANSWER,    /* answer what was asked */
@@ -31,17 +90,8 @@ enum authority_verb {
     AUTHORITY_SUBSCRIBE, /* and get them */
 };
 
-struct authority_subject {
-    enum principal_kind kind;
-    const struct bytes *roles; /* of the certificate; no rule looks at them yet */
-    uint32_t roles_n;
-    bool revoked;
-};
-
-/* `object` is what it is done to: a service's name, a node's id, or empty for the whole cluster. No
- * rule looks at it yet, but every caller says it, so that a rule which does needs no new callers.
- */
-bool may(const struct authority_subject *who, enum authority_verb verb, struct bytes object);
+/* Whether this kind of connection sends such frames. What is not listed is refused. */
+bool authority_sends(enum principal_kind kind, enum authority_verb verb);
 
 /* What a frame of this kind wants to do. `change` with stop_all in it is AUTHORITY_HALT, which only
  * its payload tells. AUTHORITY_NOTHING for a kind that is not ours. */

@@ -1,6 +1,7 @@
 #include "view/reply_fields.h"
 
 #include "base/duration.h"
+#include "view/access_fields.h"
 #include "view/bridge_fields.h"
 #include "view/flag_fields.h"
 #include "view/heal_fields.h"
@@ -8,6 +9,7 @@
 #include "view/safe.h"
 #include "view/secret_fields.h"
 #include "view/service_fields.h"
+#include "view/session_fields.h"
 #include "wire/gen/alert.h"
 #include "wire/gen/client.h"
 #include "wire/gen/key.h"
@@ -357,29 +359,6 @@ static const struct column changed_items[] = {
 };
 static COLUMNS(changed, changed);
 
-static json_t *session_node(const void *item)
-{
-    const struct session_info *s = item;
-
-    return column_text_or_id(s->node_name, &s->node);
-}
-
-static const struct column session_items[] = {
-    {.name = "id", .title = "ID", .field = "id"},
-    {.name = "name", .title = "NAME", .field = "name"},
-    {.name = "node", .field = "node"},
-    {.name = "node_name", .field = "node_name"},
-    {.title = "NODE", .as = COLUMN_MADE, .make = session_node},
-    {.name = "ttl_ms", .title = "TTL_MS", .field = "ttl_ms"},
-    {.name = "delay_ms", .title = "DELAY_MS", .wide = true, .field = "delay_ms"},
-    {.name = "deletes", .title = "DELETES", .wide = true, .field = "deletes"},
-    {.name = "unwatched", .title = "UNWATCHED", .wide = true, .field = "unwatched"},
-    {.name = "opened", .title = "OPENED", .field = "opened_ms", .as = COLUMN_TIME},
-    {.name = "locks", .title = "LOCKS", .field = "locks"},
-    {.name = "keys", .title = "KEYS", .field = "keys"},
-};
-static COLUMNS(session, session_info);
-
 static json_t *alert_state(const void *item)
 {
     const struct alert_info *a = item;
@@ -478,6 +457,11 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_BRIDGE_PROBED, .list = "ways", .columns = &probe_way_columns},
     {.kind = WIRE_REALM_LIST, .list = "realms", .columns = &realm_columns},
     {.kind = WIRE_RESIDENCY, .list = "rules", .columns = &residency_columns},
+    {.kind = WIRE_ROLE_LIST, .list = "roles", .columns = &role_columns},
+    {.kind = WIRE_TOKEN_LIST, .list = "tokens", .columns = &access_token_columns},
+    {.kind = WIRE_LOGIN_LIST, .list = "logins", .columns = &issuer_columns},
+    {.kind = WIRE_MAY_TOLD, .columns = &may_told_columns, .text = "text"},
+    {.kind = WIRE_IDENTITY_TOLD, .columns = &identity_told_columns},
     {.kind = WIRE_BUS, .columns = &bus_columns},
     {.kind = WIRE_ALERT_LIST, .list = "alerts", .columns = &alert_columns},
     {.kind = WIRE_SILENCE_LIST, .list = "silences", .columns = &silence_columns},

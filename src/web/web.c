@@ -2,6 +2,7 @@
 
 #include "http/exchange.h"
 #include "http/json.h"
+#include "http/rights.h"
 #include "http/session.h"
 #include "shell/clock.h"
 #include "web/files.h"
@@ -80,7 +81,7 @@ static void show_way(struct exchange *x)
 static void show_session(struct exchange *x)
 {
     struct buf *out = answer_json(x);
-    bool trusted = exchange_is_trusted(x);
+    bool trusted = x->as != EXCHANGE_GUEST || !x->hub->token.len;
 
     x->answer.headers = never_kept;
     json_open(out, '{');
@@ -90,6 +91,9 @@ static void show_session(struct exchange *x)
     json_bool_of(out, "possible", x->from_here || x->secure);
     json_string_of(out, "name", x->hub->name);
     json_string_of(out, "version", x->hub->version);
+    json_bool_of(out, "by_roles",
+                 x->as == EXCHANGE_HOLDER ||
+                     (x->as == EXCHANGE_GUEST && x->from_here && x->hub->rolebook.anonymous));
     json_close(out, '}');
 }
 
@@ -137,13 +141,20 @@ static void sign_in(struct exchange *x)
 
     if (is_refused(x))
         return;
-    if (x->hub->token.len && !exchange_is_token(x, token_of(x))) {
-        answer_error(x, 403, "not_allowed",
-                     "this is not the token of this peer: it stands in " TOKEN_FILE
-                     " in the data folder of its kithd");
+    enum bearer_problem problem = rights_sign_in(x, token_of(x));
+
+    if (problem && (x->hub->token.len || !x->stray)) {
+        rights_refuse_token(x, problem);
+        if (x->stray)
+            answer_error(x, 403, "not_allowed",
+                         "this is no token of this cluster, and not the token of this peer, which "
+                         "stands in " TOKEN_FILE " in the data folder of its kithd");
         return;
     }
-    session_value(&value, x->hub->token, clock_wall_us() + SESSION_US);
+    if (x->as == EXCHANGE_HOLDER)
+        session_holder_value(&value, &x->holder, x->hub->token, clock_wall_us() + SESSION_US);
+    else
+        session_value(&value, x->hub->token, clock_wall_us() + SESSION_US);
     x->session = arena_bytes(&x->mem, buf_bytes(&value));
     show_session(x);
     set_cookie(x, buf_cstr(&value), SESSION_US);

@@ -324,6 +324,13 @@ struct told_session {
     struct session_row session;
 };
 
+/* A row about who may do what (trust/rolebook.h). */
+struct told_access {
+    uint32_t table;
+    struct bytes key;
+    struct bytes value; /* empty: it is gone */
+};
+
 /* What has changed, at once. Nothing is shown between `anew` and `whole`. */
 struct effect_keys {
     uint64_t
@@ -334,6 +341,9 @@ struct effect_keys {
     uint32_t keys_n;
     const struct told_session *sessions;
     uint32_t sessions_n;
+    const struct told_access *access; /* all of these come before the first key */
+    uint32_t access_n;
+    struct ulid cluster; /* that tokens have to be of */
 };
 
 /* Copies that share nothing with what they were made of; all they point to is in mem. */

@@ -261,12 +261,21 @@ static const struct wire_field told_session_fields[] = {
 };
 TABLE(told_session);
 
+static const struct wire_field told_access_fields[] = {
+    TABLE_FIELD(told_access, 1, table, U32),
+    TABLE_FIELD(told_access, 2, key, BYTES),
+    TABLE_FIELD(told_access, 3, value, BYTES),
+};
+TABLE(told_access);
+
 static const struct wire_field effect_keys_fields[] = {
     TABLE_FIELD(effect_keys, 1, number, U64),
     TABLE_FIELD(effect_keys, 2, anew, BOOL),
     TABLE_FIELD(effect_keys, 3, whole, BOOL),
     TABLE_LIST(effect_keys, 4, keys, STRUCT, .sub = &told_key_table),
     TABLE_LIST(effect_keys, 5, sessions, STRUCT, .sub = &told_session_table),
+    TABLE_LIST(effect_keys, 6, access, STRUCT, .sub = &told_access_table),
+    TABLE_FIELD(effect_keys, 7, cluster, ULID),
 };
 TABLE(effect_keys);
 

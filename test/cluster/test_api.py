@@ -654,6 +654,24 @@ def healing_is_switched_on_and_off(cluster):
     expect("off", call(here, "POST", "/heals/off")[0], 200)
 
 
+def roles_and_tokens(cluster):
+    """A role is put, a token of it made, asked about and revoked."""
+    peer = cluster.peers[0]
+    expect("put", call(peer, "PUT", "/roles", "role: ci\nrules: [{may: write, on: 'key:ci/*'}]\n")[0], 200)
+    expect("as kith shows it", by_name(get(peer, "/roles"))["ci"], peer.ask("role", "show", "ci"))
+    expect("its rules", get(peer, "/roles/ci")["rules"], [{"may": "write", "on": "key:ci/*"}])
+    expect("a mistake", call(peer, "POST", "/tokens", {"name": "ci", "roles": ["ci"], "expires": "soon"})[0], 400)
+    made = [call(peer, "POST", "/tokens", {"name": name, "roles": ["ci"], "expires": "1h"})[2] for name in ("one", "two")]
+    holder = {"Authorization": "Bearer " + made[0]["token"]}
+    expect("listed", sorted(t["name"] for t in get(peer, "/tokens")), ["one", "two"])
+    expect("who", get(peer, "/whoami", **holder)["accessor"], made[0]["accessor"])
+    expect("why", get(peer, "/can?who=two&may=read&on=key:ci/a")["rule"], "write on key:ci/*")
+    expect("given up", call(peer, "DELETE", "/whoami", headers=holder)[0], 200)
+    expect("revoked", call(peer, "DELETE", "/tokens/two")[0], 200)
+    expect("none is left", get(peer, "/tokens"), [])
+    expect("removed", call(peer, "DELETE", "/roles/ci")[0], 200)
+
+
 def the_rest_of_the_document_was_asked(cluster):
     """Every operation that docs/openapi.yaml has was asked here."""
     if not jsonschema:
@@ -728,7 +746,7 @@ def main():
             sessions_are_listed_and_ended,
             alerts_are_listed_and_silenced,
             flags_are_put_and_read,
-            healing_is_switched_on_and_off,
+            healing_is_switched_on_and_off, roles_and_tokens,
             the_mesh_is_told,
             the_rest_of_the_document_was_asked,
             hosts_leave_and_are_forgotten,

@@ -75,6 +75,13 @@ static void add_mesh(struct buf *out, const struct values *v, struct bytes servi
                                  : mesh_number(v->mesh, service));
 }
 
+static void add_token(struct buf *out, const struct values *v)
+{
+    struct bearer_secret secret = bearer_of_instance(v->token_key, &v->instance);
+
+    bearer_print(out, v->place, &secret);
+}
+
 /* False: not a variable that is resolved here. */
 static bool expand(struct buf *out, const struct values *v, const struct variable *variable)
 {
@@ -88,6 +95,8 @@ static bool expand(struct buf *out, const struct values *v, const struct variabl
         slot_address_print(out, v->catalog, catalog_find(v->catalog, v->service), variable->arg);
     else if (bytes_equal_str(variable->name, "slot"))
         slot_print(out, &v->slot);
+    else if (bytes_equal_str(variable->name, "token") && v->token_key)
+        add_token(out, v);
     else if (bytes_equal_str(variable->name, "devices"))
         print_devices(out, v->devices);
     else if (bytes_equal_str(variable->name, "endpoint"))

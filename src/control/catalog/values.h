@@ -3,15 +3,16 @@
 /*
  * The variables of a specification: ${addr}, ${instance}, ${slot}, ${devices}, ${port.NAME}, ${mesh.SERVICE}, which is
  * the service's own address on this host (mesh_addresses.h), ${slot.N.PORT} in files (slot_addresses.h),
- * ${messages.WHAT} (bus.h), and ${endpoint.SERVICE}, which is host:port of the service's instances that serve, in
- * order of slot, with commas. ${data} and ${$} are left as they are: the host's shell resolves them. What is none of
- * these is text.
+ * ${messages.WHAT} (bus.h), ${token} (host/app_token.h), and ${endpoint.SERVICE}, which is host:port of the service's
+ * instances that serve, in order of slot, with commas. ${data} and ${$} are left as they are: the host's shell resolves
+ * them. What is none of these is text.
  *
  * Of these only endpoints and slots change while an instance runs, and they are the same for every instance of a
  * service: values_hash() stands for all of them, so that hosts can compare.
  */
 #include "control/catalog/mesh_addresses.h"
 #include "control/catalog/service_status.h"
+#include "trust/bearer.h"
 
 /* A service that is wanted, not needed, and is to run but does not, for so long: users are told. */
 #define VALUES_ABSENT (30 * KITH_SEC)
@@ -19,8 +20,10 @@
 struct values {
     const struct catalog *catalog;
     struct mesh_addresses *mesh;
-    const struct key32 *bus; /* bus_keys_derive() */
-    struct bytes service;    /* its name */
+    const struct key32 *bus;          /* bus_keys_derive() */
+    const struct bearer_place *place; /* and */
+    const struct key32 *token_key;    /* for ${token}; NULL: there is none */
+    struct bytes service;             /* its name */
     struct bytes addr;
     const struct bound_port *ports;
     uint32_t ports_n;

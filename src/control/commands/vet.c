@@ -50,7 +50,8 @@ static bool has_port(const struct service_spec *spec, struct bytes name)
 
 static bool is_known(const struct service_spec *spec, const struct variable *v)
 {
-    static const char *const plain[] = {"addr", "instance", "slot", "data", "devices", "$"};
+    static const char *const plain[] = {"addr",    "instance", "slot", "data",
+                                        "devices", "token",    "$"};
     uint32_t number;
     struct bytes port;
 
@@ -367,6 +368,7 @@ static const char *unknown_to_members(const struct catalog *c, const struct serv
         {spec->scale.max > 0, FEATURE_SCALE, "do not know scale"},
         {spec->bus.uses || spec_uses(spec, "messages"), FEATURE_BUS, "do not know messages"},
         {spec->secrets_n, FEATURE_SECRETS, "do not know secrets"},
+        {spec_uses(spec, "token"), FEATURE_ROLES, "do not know ${token}"},
         {spec->priority, FEATURE_PRIORITY, "do not know priority"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
          "do not know the strategies cheap and adaptive"},

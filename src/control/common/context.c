@@ -11,6 +11,7 @@
 void context_deinit(struct context *c)
 {
     keys_wipe(&c->own_key, sizeof(c->own_key));
+    rolebook_deinit(&c->rolebook);
     drains_deinit(&c->drains);
     rests_deinit(&c->resting);
     zones_deinit(&c->zones);
@@ -92,6 +93,19 @@ void context_row(struct context *c, struct turn *t, const struct row *row)
                 (row->table == TABLE_ID_PLACEMENT || row->table == TABLE_ID_INSTANCE);
     c->dirty = c->dirty || !elsewhere;
     c->dirty_elsewhere = true;
+}
+
+void context_place(struct context *c, const struct turn *t)
+{
+    struct curve_pair ring;
+
+    c->place.cluster = t->post->cluster;
+    if (!t->ring || key32_compare(&c->place_ring, &t->ring->secret) == 0)
+        return;
+    c->place_ring = t->ring->secret;
+    keys_curve_pair_from_secret(&ring, &c->place_ring);
+    c->place.ring_public = ring.public_key;
+    keys_wipe(&ring, sizeof(ring));
 }
 
 int context_put(struct context *c, struct turn *t, enum table_id table, struct bytes key,

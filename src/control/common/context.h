@@ -12,7 +12,9 @@
 #include "control/common/hostaddr.h"
 #include "control/common/rests.h"
 #include "control/common/zones.h"
+#include "trust/bearer.h"
 #include "trust/keys.h"
+#include "trust/rolebook.h"
 
 /* Instances that ended by themselves since healing last looked: they may be up again by then. */
 #define ENDS_MAX 64u
@@ -27,6 +29,10 @@ struct context {
     struct mesh_addresses *mesh; /* at which services are reached here */
     struct key32 bus;            /* bus_keys_derive(), of this ring's secret; zero: not known yet */
     bool mesh_asked; /* something waits for one: whether the mesh is used is to be looked at now */
+    struct rolebook rolebook;  /* who may do what */
+    struct bearer_place place; /* what tokens say of this cluster */
+    struct key32 place_ring;   /* the ring's secret that this was worked out of */
+    struct key32 token_key;    /* this host's: its instances' tokens follow from it */
     struct ulid self;
     struct curve_pair own_key; /* what secrets are sealed to for this host */
     struct hostaddr host;
@@ -56,6 +62,9 @@ struct context {
 };
 
 void context_deinit(struct context *c);
+
+/* The cluster or its ring may have become known, or another one. */
+void context_place(struct context *c, const struct turn *t);
 
 /* Writes a row, and the catalog knows it at once. A value that is held already is not written again.
  * As state_put(). */

@@ -15,6 +15,7 @@
     X(instances_ended, "instances.ended")                                                          \
     X(checks_passed, "checks.passed")                                                              \
     X(checks_failed, "checks.failed")                                                              \
+    X(access_refused, "access.refused")                                                            \
     X(alerts_sent, "alerts.messages")                                                              \
     X(topics_out, "bridges.messages")                                                              \
     X(topics_dropped, "bridges.messages_dropped")

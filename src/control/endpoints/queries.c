@@ -51,6 +51,13 @@ static bool find_by_id(const struct turn *t, const struct ulid *id, struct prepa
     return false;
 }
 
+struct bytes queries_name(const struct turn *t, const struct ulid *id, struct arena *mem)
+{
+    struct prepared_query q;
+
+    return find_by_id(t, id, &q, mem) ? q.name : (struct bytes){0};
+}
+
 /* Itself; else the template whose name is the longest beginning. */
 static bool find_by_name(const struct turn *t, struct bytes name, struct prepared_query *ret,
                          struct arena *mem)

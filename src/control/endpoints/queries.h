@@ -24,6 +24,8 @@ void queries_put(struct endpoint_set *ep, struct context *c, struct turn *t,
                  const struct incoming *in);
 void queries_drop(struct endpoint_set *ep, struct context *c, struct turn *t,
                   const struct incoming *in);
+/* The name of the one of this id, in mem; empty: it has none, or there is none. */
+struct bytes queries_name(const struct turn *t, const struct ulid *id, struct arena *mem);
 void queries_answer(struct turn *t, const struct incoming *in);
 
 /* ---- for lookups.h: each is told as a service of the namespace LOOKUP_QUERIES, see wire/effect.h ---- */

@@ -10,9 +10,16 @@
 
 struct context;
 struct endpoint_set;
+struct registration;
 
 /* Under which a name stands at its peer. */
 struct ulid registrar_id(struct bytes name);
+/* service@addr:port, as far as they are given: of one that was given no name. Its id comes from that, so an IPv6
+ * address stands without brackets, as it always has. */
+struct bytes registrar_name(const struct registration_row *row, struct arena *mem);
+/* Of this name, or without one the one that has this check; NULL: there is none. */
+const struct registration *registrar_meant(const struct endpoint_set *ep, const struct context *c,
+                                           struct bytes name, struct bytes check);
 
 void registrar_register(struct endpoint_set *ep, struct context *c, struct turn *t,
                         const struct incoming *in);

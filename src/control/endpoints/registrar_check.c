@@ -87,6 +87,15 @@ static struct bytes name_in(struct bytes check)
                                     : (struct bytes){0};
 }
 
+const struct registration *registrar_meant(const struct endpoint_set *ep, const struct context *c,
+                                           struct bytes name, struct bytes check)
+{
+    const struct ulid *has = name.len ? NULL : check_ttl_find(ep, check);
+    struct ulid id = has ? *has : registrar_id(name.len ? name : name_in(check));
+
+    return registrations_find(ep, c, &id);
+}
+
 static int find(struct endpoint_set *ep, struct context *c, struct turn *t,
                 const struct incoming *in, struct bytes name, struct bytes check,
                 struct wanted *ret, struct arena *mem)

@@ -11,11 +11,6 @@ struct refusal {
     const char *why; /* NULL: it can be taken */
 };
 
-/* service@addr:port, as far as they are given: of one that was given no name. Its id comes from that, so an IPv6
- * address stands without brackets, as it always has. */
-struct bytes registrar_name(const struct registration_row *row, struct arena *mem);
-
-/* Why it cannot be taken, as one of so many new ones. */
 struct refusal registrar_refusal(const struct endpoint_set *ep, const struct context *c,
                                  const struct turn *t, const struct registration_row *row,
                                  const struct registration *held, uint32_t more);

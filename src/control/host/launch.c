@@ -58,6 +58,8 @@ struct values launch_values(const struct context *c, const struct local *i)
         .catalog = &c->catalog,
         .mesh = c->mesh,
         .bus = &c->bus,
+        .place = &c->place,
+        .token_key = &c->token_key,
         .service = i->spec ? i->spec->name : (struct bytes){0},
         .addr = rebind_given(c, i),
         .ports = i->ports,

@@ -1,6 +1,7 @@
 #include "control/host/local.h"
 #include "control/catalog/mentions.h"
 #include "control/catalog/versions.h"
+#include "control/host/app_token.h"
 
 #include "base/mem.h"
 #include "control/host/rebind.h"
@@ -216,6 +217,7 @@ void local_write(struct context *c, struct turn *t, const struct local *i)
     (void)context_put(c, t, TABLE_ID_INSTANCE, buf_bytes(&key), buf_bytes(&value), /* major= */ 0);
     buf_deinit(&key);
     buf_deinit(&value);
+    app_token_follow(c, t, i);
 }
 
 void local_delete_row(struct context *c, struct turn *t, const struct local *i)

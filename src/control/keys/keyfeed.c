@@ -4,6 +4,7 @@
 #include "control/keys/key_store.h"
 #include "control/keys/keyops.h"
 #include "state/state.h"
+#include "trust/rolebook.h"
 
 #include <string.h>
 
@@ -15,6 +16,8 @@ struct keyfeed_name {
 
 static inline int compare(const struct keyfeed_name *a, const struct keyfeed_name *b)
 {
+    if (rolebook_has_table(a->table) != rolebook_has_table(b->table))
+        return rolebook_has_table(a->table) ? -1 : 1;
     if (a->table != b->table)
         return a->table < b->table ? -1 : 1;
     return bytes_compare(a->key, b->key);
@@ -52,7 +55,8 @@ void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key)
 
 void keyfeed_begin(struct key_store *store, struct turn *t)
 {
-    static const enum table_id tables[] = {TABLE_ID_KEY, TABLE_ID_SESSION};
+    static const enum table_id tables[] = {TABLE_ID_ROLE,      TABLE_ID_TOKEN, TABLE_ID_LOGIN,
+                                           TABLE_ID_APP_TOKEN, TABLE_ID_KEY,   TABLE_ID_SESSION};
     struct keyfeed *f = &store->keyfeed;
 
     f->anew = true;
@@ -83,6 +87,14 @@ static struct told_session tell_session(struct key_store *store, struct context 
     return s;
 }
 
+static struct told_access tell_access(const struct turn *t, const struct keyfeed_name *n)
+{
+    struct row row = {0};
+
+    (void)state_look(t->state, n->table, n->key, &row);
+    return (struct told_access){.table = n->table, .key = n->key, .value = row.value};
+}
+
 void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t)
 {
     struct keyfeed *f = &store->keyfeed;
@@ -94,21 +106,30 @@ void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t)
         return;
     struct told_key *keys = arena_array(&mem, KEYFEED_BATCH, sizeof(*keys));
     struct told_session *sessions = arena_array(&mem, KEYFEED_BATCH, sizeof(*sessions));
-    struct effect e = {
-        .kind = EFFECT_KEYS,
-        .keys = {.number = ++f->number, .anew = f->anew, .keys = keys, .sessions = sessions}};
+    struct told_access *access = NULL;
+    struct effect e = {.kind = EFFECT_KEYS,
+                       .keys = {.number = ++f->number,
+                                .anew = f->anew,
+                                .keys = keys,
+                                .sessions = sessions,
+                                .cluster = t->post->cluster}};
 
     TREE_FOREACH (n, keyfeed_names, &f->names) {
         if (count++ == KEYFEED_BATCH)
             break;
-        if (n->table == TABLE_ID_KEY)
+        if (n->table == TABLE_ID_KEY) {
             keys[e.keys.keys_n++] = tell_key(t, n->key, &mem);
-        else
+        } else if (n->table == TABLE_ID_SESSION) {
             sessions[e.keys.sessions_n++] = tell_session(store, c, t, n->key, &mem);
+        } else {
+            if (!access)
+                e.keys.access = access = arena_array(&mem, KEYFEED_BATCH, sizeof(*access));
+            access[e.keys.access_n++] = tell_access(t, n);
+        }
     }
     e.keys.whole = !f->whole && count <= KEYFEED_BATCH;
     effects_add(t->out, &e);
-    for (uint32_t i = 0; i < e.keys.keys_n + e.keys.sessions_n; i++)
+    for (uint32_t i = 0; i < e.keys.keys_n + e.keys.sessions_n + e.keys.access_n; i++)
         drop(f, TREE_FIRST(keyfeed_names, &f->names));
     f->anew = f->promised = false;
     f->whole = f->whole || e.keys.whole;

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_KEYFEED_H
 #define KITH_CONTROL_KEYFEED_H
 /*
- * Tells this host's HTTP of keys and sessions as they change (EFFECT_KEYS), at once: a client that was told that its
- * change is done finds it. At most KEYFEED_BATCH a step; the rest is due at once.
+ * Tells this host's HTTP of keys and sessions, roles and tokens as they change (EFFECT_KEYS), at once: a client that
+ * was told that its change is done finds it. At most KEYFEED_BATCH a step, roles and tokens first; the rest is due at
+ * once.
  */
 #include "base/tree.h"
 #include "state/turn.h"
@@ -25,7 +26,7 @@ struct keyfeed { /* a zeroed one is valid and off */
 void keyfeed_deinit(struct keyfeed *f);
 /* Everything is to be told, from the rows as they are. */
 void keyfeed_begin(struct key_store *store, struct turn *t);
-/* A key or its lock (table key), or a session (table session, by its row's key), has changed. */
+/* A key or its lock (table key), a session (table session, by its row's key) or a row of the rolebook has changed. */
 void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key);
 void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t);
 bool keyfeed_is_due(const struct keyfeed *f);

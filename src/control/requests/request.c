@@ -35,9 +35,8 @@
 static bool allowed(struct turn *t, const struct incoming *in, enum authority_verb verb,
                     struct bytes object)
 {
-    struct authority_subject who = {.kind = in->who.kind};
-
-    if (may(&who, verb, object))
+    (void)object; /* what roles say of it was asked at the door */
+    if (authority_sends(in->who.kind, verb))
         return true;
     turn_fail(t, in, FAIL_CODE_NOT_ALLOWED, "a %s may not do this",
               principal_kind_name(in->who.kind));

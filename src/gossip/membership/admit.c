@@ -293,6 +293,10 @@ static bool by_key(struct admit *a, struct turn *t, const struct event_frame *f,
         ret->kind = PRINCIPAL_KIND_NOBODY;
         return true;
     }
+    if (!k && e->kind == WIRE_BEARING) { /* the token in it says who that is */
+        ret->kind = PRINCIPAL_KIND_NOBODY;
+        return true;
+    }
     if (!k) {
         unknown_key(a, t, f, e);
         return false;
@@ -312,12 +316,11 @@ static bool by_key(struct admit *a, struct turn *t, const struct event_frame *f,
     return true;
 }
 
-/* The one question. A request gets an answer, so that its sender does not wait in vain. */
+/* A request gets an answer, so that its sender does not wait in vain. */
 static bool allowed(struct admit *a, struct turn *t, const struct event_frame *f,
                     const struct envelope *e, const struct principal *who)
 {
-    struct authority_subject subject = {.kind = who->kind};
-    if (may(&subject, authority_verb_of(e->kind), /* object= */ (struct bytes){0}))
+    if (authority_sends(who->kind, authority_verb_of(e->kind)))
         return true;
     if (f->route != 0 && e->lane == WIRE_LANE_CLIENT) {
         struct incoming in = {.who = *who, .envelope = e, .socket = f->socket, .route = f->route};

@@ -10,7 +10,7 @@
  * With `insecure` the envelope's sender is believed.
  * A good hello is answered with an admission row (on disk first), the ring's secret half for nodes, and
  * the rows of members, verdicts and admissions.
- * Every frame passes may() here; what a request's payload adds to the question is asked where it is read.
+ * Every frame passes authority_sends() here; what a client's roles allow is asked next, by control/access/door.h.
  */
 #include "base/token_bucket.h"
 #include "gossip/common/core.h"

@@ -4,7 +4,7 @@ import {change} from "./api.js";
 import {note} from "./dialog.js";
 import {button, hostLink, icon, link, panel, said, serviceLink, when} from "./parts.js";
 import {choose, chosen} from "./settings.js";
-import {touchAll, use} from "./state.js";
+import {allowed, touchAll, use} from "./state.js";
 import {h} from "./view.js";
 import {clock} from "./words.js";
 
@@ -108,8 +108,8 @@ export function card(a) {
                 a.silenced_until ? [", silent until ", clock(Date.parse(a.silenced_until))] : null),
             a.advice ? h("p", {class: "why"}, advised(a.advice)) : null),
         a.id === "more" ? null : h("div", {class: "buttons"},
-            a.acknowledged_by ? null : button("I look after it", () => lookAfter(a), {"aria-label": `I look after it: ${a.rule} of ${a.subject}`}),
-            a.silenced_until ? null : button("Silence", () => silence(a), {"aria-label": `Silence ${a.rule} of ${a.subject}`})));
+            a.acknowledged_by || !allowed("write", "cluster") ? null : button("I look after it", () => lookAfter(a), {"aria-label": `I look after it: ${a.rule} of ${a.subject}`}),
+            a.silenced_until || !allowed("write", "cluster") ? null : button("Silence", () => silence(a), {"aria-label": `Silence ${a.rule} of ${a.subject}`})));
 }
 
 /** @param {Silence} s */

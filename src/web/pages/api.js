@@ -10,7 +10,7 @@ export class Refused extends Error {
     }
 }
 
-/** @typedef {{needed: boolean, signed_in: boolean, reads: boolean, possible: boolean, name: string, version: string}} Session */
+/** @typedef {{needed: boolean, signed_in: boolean, reads: boolean, possible: boolean, by_roles: boolean, name: string, version: string}} Session */
 
 /**
  * @param {string} path

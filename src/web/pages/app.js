@@ -5,7 +5,7 @@ import {overview} from "./overview.js";
 import {button, icon, link as linkTo, said} from "./parts.js";
 import {services} from "./services.js";
 import {leave, openSignIn, signInByLink} from "./sign.js";
-import {draw, link, refreshes, session, start, touchAll} from "./state.js";
+import {allowed, draw, identity, link, refreshes, session, start, touchAll} from "./state.js";
 import {h, render} from "./view.js";
 import {span} from "./words.js";
 
@@ -15,8 +15,8 @@ const PLACES = [
     {path: "", name: "Overview", icon: "overview", key: "o"},
     {path: "services", name: "Services", icon: "services", key: "s"},
     {path: "hosts", name: "Hosts", icon: "hosts", key: "h"},
-    {path: "alerts", name: "Alerts", icon: "alerts", key: "a"},
-    {path: "changes", name: "Changes", icon: "changes", key: "c"},
+    {path: "alerts", name: "Alerts", icon: "alerts", key: "a", needs: "cluster"},
+    {path: "changes", name: "Changes", icon: "changes", key: "c", needs: "cluster"},
     {path: "graph", name: "Graph", icon: "graph", key: "r"},
     {path: "keys", name: "Keys", icon: "keys", key: "k"},
     {path: "earnings", name: "Earnings", icon: "earnings", key: "e"},
@@ -83,11 +83,12 @@ function drawSide() {
     const open = waiting();
     render(side, [
         linkTo("", [h("span", {class: "mark", "aria-hidden": "true"}), h("strong", null, "Kith")], {class: "brand"}),
-        h("nav", {"aria-label": "Pages"}, PLACES.map((p) => linkTo(p.path, [icon(p.icon), h("span", null, p.name),
+        h("nav", {"aria-label": "Pages"}, PLACES.filter((p) => !p.needs || allowed("see", p.needs)).map((p) => linkTo(p.path, [icon(p.icon), h("span", null, p.name),
             p.path === "alerts" && open ? h("span", {class: "badge", "aria-label": `${open} open`}, open > 99 ? "99+" : open) : null],
             {"aria-current": p.path === name ? "page" : undefined, title: `${p.name} (g ${p.key})`}))),
         h("div", {class: "who"},
             h("span", {class: "peer"}, "seen by ", said(session.name || "this peer")),
+            identity() ? h("span", {class: "peer"}, "as ", said(identity().name || identity().accessor)) : null,
             refreshes() ? button("Refresh", touchAll, {class: "plain"})
                 : h("span", {class: "live " + (link.live ? "on" : "off")}, link.live ? "live" : "connecting"),
             !session.needed ? null : session.signed_in ? button("Sign out", () => void leave(), {class: "plain"})

@@ -7,7 +7,7 @@ import {button, empty, heading, hostLink, link, missing, panel, said, serviceLin
 import {table} from "./rows.js";
 import {filter} from "./services.js";
 import {openSignIn} from "./sign.js";
-import {session, use} from "./state.js";
+import {allowed, session, use} from "./state.js";
 import {h} from "./view.js";
 import {count, size} from "./words.js";
 
@@ -51,8 +51,8 @@ function condition(m) {
 /** @param {Host} m @param {boolean} cut whether this peer may be wrong about who is dead */
 function actions(m, cut) {
     if (m.state === "dead")
-        return cut ? null : button("Forget", () => forget(m));
-    if (m.state !== "alive")
+        return cut || !allowed("run", "cluster") ? null : button("Forget", () => forget(m));
+    if (m.state !== "alive" || !allowed("run", "node:" + m.name))
         return null;
     return m.drained || m.rests_until ? button("Use it again", () => undrain(m)) : button("Drain", () => void drain(m));
 }

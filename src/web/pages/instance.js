@@ -6,7 +6,7 @@ import {button, empty, heading, hostLink, link, missing, panel, said, serviceLin
 import {hostsOf} from "./series.js";
 import {checkNow, log} from "./service.js";
 import {openSignIn} from "./sign.js";
-import {use} from "./state.js";
+import {allowed, use} from "./state.js";
 import {h} from "./view.js";
 import {clock, count} from "./words.js";
 
@@ -36,7 +36,7 @@ function checks(i, hosts) {
     return panel("Checks", [
         i.reason ? h("p", null, said(i.reason)) : null,
         strips.length ? strips : h("p", {class: "quiet"}, "Nothing is known of checks: it has none, or has just begun."),
-    ], button("Check now", () => void checkNow("/instances/" + i.id)));
+    ], allowed("write", "service:" + i.service) ? button("Check now", () => void checkNow("/instances/" + i.id)) : null);
 }
 
 /** @param {Instance} i @param {string[]} hosts where it runs and ran */

@@ -7,7 +7,7 @@ import {button, empty, heading, link, missing, panel, said} from "./parts.js";
 import {table} from "./rows.js";
 import {filter} from "./services.js";
 import {openSignIn} from "./sign.js";
-import {touchAll, use} from "./state.js";
+import {allowed, touchAll, use} from "./state.js";
 import {h} from "./view.js";
 import {count, size} from "./words.js";
 
@@ -85,7 +85,7 @@ function one(key) {
     return [
         way(key),
         panel("Value", text === null ? empty("It is no text.") : text ? h("pre", {class: "file", tabindex: "0", dir: "auto"}, text) : empty("It is empty."),
-            h("div", {class: "buttons"},
+            !allowed("write", "key:" + key) ? null : h("div", {class: "buttons"},
                 text === null ? null : button("Change", () => openEditor({
                     title: `Change ${key}`, label: "Value", file: text, does: "Whoever follows this key is told at once.",
                     apply: (value) => write("PUT", key, entry.ModifyIndex, value),

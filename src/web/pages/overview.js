@@ -5,7 +5,7 @@ import {authorOf, commandState, cutOff, hostState, isRun, saidOf, serviceState} 
 import {ending, useServices} from "./jobs.js";
 import {button, empty, hostLink, icon, link, missing, panel, said, serviceLink, state, when} from "./parts.js";
 import {openSignIn} from "./sign.js";
-import {session, use} from "./state.js";
+import {allowed, session, use} from "./state.js";
 import {h} from "./view.js";
 import {count, list} from "./words.js";
 
@@ -61,8 +61,10 @@ function ofServices(services, commands) {
             why: reason(s, at < EXPLAINED),
             mend: [
                 link("services/" + encodeURIComponent(s.name), "Find out why", {class: "button" + (back ? "" : " main")}),
-                back ? button("Roll back", () => void rollBack(s), {class: "main"}) : null,
-                s.job ? button("Run now", () => runNow(s)) : isRun(s) ? button("Restart", () => void restart(s)) : null,
+                ...!allowed("run", "service:" + s.name) ? [] : [
+                    back ? button("Roll back", () => void rollBack(s), {class: "main"}) : null,
+                    s.job ? button("Run now", () => runNow(s)) : isRun(s) ? button("Restart", () => void restart(s)) : null,
+                ],
             ],
         };
     });
@@ -190,7 +192,7 @@ export function overview() {
                 tile("services", "services", services.data.map(serviceState)),
                 tile("hosts", "hosts", members.data.map((/** @type {Member} */ m) => hostState(m.state)))),
             alerts(),
-            panel("Last changes", lastChanges(done), link("changes", "All changes")),
+            commands.error?.status === 403 ? null : panel("Last changes", lastChanges(done), link("changes", "All changes")),
         ],
     };
 }

@@ -1,4 +1,5 @@
 /* What pages are made of. */
+import {session} from "./state.js";
 import {h} from "./view.js";
 import {ago, clock} from "./words.js";
 
@@ -101,6 +102,8 @@ export function empty(...content) {
 export function missing(resource, signs) {
     if (!resource.error)
         return h("p", {class: "quiet"}, "Loading…");
+    if (resource.error.status === 403 && session.signed_in)
+        return empty("Your roles do not allow this. ", h("span", {class: "quiet"}, resource.error.message));
     if (resource.error.status === 403)
         return empty("This is for who has signed in. ", button("Sign in", () => signs()));
     return h("p", {class: "empty", role: "alert"}, resource.error.message);

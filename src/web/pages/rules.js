@@ -5,7 +5,7 @@ import {note} from "./dialog.js";
 import {openEditor} from "./editor.js";
 import {button, missing, panel, said, state} from "./parts.js";
 import {openSignIn} from "./sign.js";
-import {session, use} from "./state.js";
+import {allowed, session, use} from "./state.js";
 import {h} from "./view.js";
 
 /** @typedef {{name: string, severity: string, off: boolean, when: string, says: string, advice: string}} Rule */
@@ -45,5 +45,5 @@ async function edit() {
 export function rules() {
     const all = use("/rules", (e) => e.what.startsWith("alert") || e.what === "command", 60000);
     return panel("Alert rules", !all.data ? missing(all, openSignIn) : h("ul", {class: "last parts"}, all.data.map(row)),
-        button("Change", () => void edit(), {"aria-label": "Change the rules"}));
+        allowed("run", "*") ? button("Change", () => void edit(), {"aria-label": "Change the rules"}) : null);
 }

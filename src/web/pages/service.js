@@ -12,7 +12,7 @@ import {logOf} from "./logs.js";
 import {button, empty, heading, hostLink, link, missing, panel, said, serviceLink, state, when} from "./parts.js";
 import {hostsOf} from "./series.js";
 import {openSignIn} from "./sign.js";
-import {draw, session, use} from "./state.js";
+import {allowed, draw, session, use} from "./state.js";
 import {h} from "./view.js";
 import {clock, count, list, span} from "./words.js";
 
@@ -203,7 +203,8 @@ function specification(s) {
     const file = use(`/services/${encodeURIComponent(s.name)}/file`, (e) => e.subject === s.name && !e.what.startsWith("instance"));
     if (typeof file.data !== "string")
         return panel("Specification", missing(file, openSignIn));
-    return panel("Specification", h("pre", {class: "file", tabindex: "0"}, file.data), button("Change", () => edit(s.name, file.data)));
+    return panel("Specification", h("pre", {class: "file", tabindex: "0"}, file.data),
+        allowed("run", "service:" + s.name) ? button("Change", () => edit(s.name, file.data)) : null);
 }
 
 /* ---- endpoints ---- */
@@ -282,7 +283,7 @@ export function page([name], query) {
         return {title: name, content: [heading(name), all.data ? empty("There is no service of this name. ", link("services", "All services")) : missing(all.resource, openSignIn)]};
     }
     const {tone, word} = serviceState(s);
-    const head = heading(name, [state(tone, word), isRun(s) ? serviceActions(s).map((a) => button(a.name, () => void a.does(), a.name === "Remove" ? {class: "plain"} : {})) : null]);
+    const head = heading(name, [state(tone, word), isRun(s) && allowed("run", "service:" + name) ? serviceActions(s).map((a) => button(a.name, () => void a.does(), a.name === "Remove" ? {class: "plain"} : {})) : null]);
     const alarm = s.problem ? h("p", {class: "banner"}, said(s.problem)) : null;
     if (!isRun(s))
         return {title: name, content: [head, alarm, h("p", {class: "quiet"}, "It is registered here, and not run by Kith."), endpoints(name)]};
@@ -300,7 +301,7 @@ export function page([name], query) {
             head, alarm,
             h("p", {class: "facts"}, s.job ? ["runs ", said(s.job.when), " · ", nextRun(s.job)] : s.every_host ? "one on each host" : `${s.healthy} of ${s.count} healthy`,
                 uses.length ? [" · needs ", uses] : null, used.length ? [" · needed by ", used] : null,
-                s.job ? null : [" · ", button("Run its checks now", () => void checkNow(`/services/${encodeURIComponent(name)}`), {class: "plain"})]),
+                s.job || !allowed("write", "service:" + name) ? null : [" · ", button("Run its checks now", () => void checkNow(`/services/${encodeURIComponent(name)}`), {class: "plain"})]),
             s.job ? runs(name, query) : instances.data ? running(instances.data, query) : missing(instances, openSignIn),
             why(name, !s.job && tone !== "good" && tone !== "off"),
             s.job ? null : figures(name, instances.data || []),

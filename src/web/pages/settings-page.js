@@ -3,7 +3,7 @@ import {button, heading, link, panel, said} from "./parts.js";
 import {rules} from "./rules.js";
 import {choose, chosen, kept, readChoices} from "./settings.js";
 import {leave, openSignIn} from "./sign.js";
-import {draw, open, session} from "./state.js";
+import {draw, identity, open, session} from "./state.js";
 import {h} from "./view.js";
 import {clock} from "./words.js";
 
@@ -53,6 +53,22 @@ function person() {
 }
 
 /** @type {import("./app.js").Page} */
+/** Who one is, and what the roles say. */
+function access() {
+    const me = identity();
+    if (!me)
+        return h("p", {class: "quiet"}, "Loading…");
+    return [
+        h("p", null, me.accessor ? ["You are signed in as ", said(me.name || me.accessor), me.expires ? [", until ", new Date(me.expires).toLocaleString()] : null, "."]
+            : "You have not signed in, and may do what the role anonymous says."),
+        me.roles.length ? h("dl", {class: "keys"}, me.roles.map((/** @type {any} */ role) => h("div", null,
+            h("dt", null, said(role.label || role.name)),
+            h("dd", null, role.rules.map((/** @type {any} */ rule) => h("div", null, rule.may, " on ", h("code", null, rule.on)))))))
+            : h("p", null, "You have no role."),
+        me.accessor ? button("Sign out", () => void leave()) : button("Sign in", () => openSignIn(), {class: "main"}),
+    ];
+}
+
 export function page() {
     return {
         title: "Settings",
@@ -68,7 +84,7 @@ export function page() {
                 person(),
             ]),
             rules(),
-            panel("Access", !session.needed ? h("p", null, "This cluster runs without keys: everybody on this host may do everything.")
+            panel("Access", session.by_roles ? access() : !session.needed ? h("p", null, "This cluster runs without keys: everybody on this host may do everything.")
                 : session.signed_in ? [h("p", null, "You are signed in at ", said(session.name), " for a week from when you did."), button("Sign out", () => void leave())]
                     : [h("p", null, "You may look. To change things and to read logs, sign in with the token of ", said(session.name), "."), button("Sign in", () => openSignIn(), {class: "main"})]),
             panel("About", [

@@ -4,13 +4,14 @@ import {openDialog} from "./dialog.js";
 import {retryLogs} from "./logs.js";
 import {button} from "./parts.js";
 import {choose, chosen} from "./settings.js";
-import {renewSession, session} from "./state.js";
+import {open, renewSession, session} from "./state.js";
 import {h} from "./view.js";
 
 /** @param {string} token */
 async function enter(token) {
     await signIn(token);
     await renewSession();
+    open(); /* the stream tells what its client may see */
     retryLogs();
 }
 
@@ -47,7 +48,7 @@ export function openSignIn(then) {
                 field.focus();
             },
         },
-        h("p", null, "With the token of this peer you may change things and read logs. On its host it is shown by:"),
+        h("p", null, "Sign in with your own token, of ", h("code", null, "kith token create"), ", or with the token of this peer, which may do everything. On its host that is shown by:"),
         h("pre", null, "sudo cat /var/lib/kith/http.token"),
         h("label", {for: "token"}, "Token"),
         h("input", {

@@ -59,6 +59,8 @@ export class Resource {
             this.error = /** @type {import("./api.js").Refused} */ (error);
             if (!this.error.status)
                 seen(-1);
+            if (this.error.status === 403)
+                this.data = null;
         }
         this.reading = false;
         this.at = performance.now();
@@ -80,7 +82,7 @@ let drawPage = () => {};
 export const link = {live: false, since: 0};
 
 /** @type {Session} */
-export const session = {needed: true, signed_in: false, reads: true, possible: true, name: "", version: ""};
+export const session = {needed: true, signed_in: false, reads: true, possible: true, by_roles: false, name: "", version: ""};
 
 /** @param {number} kept -1: the peer does not answer */
 function seen(kept) {
@@ -151,6 +153,22 @@ export function use(path, about, lasts) {
     if (resource.dirty || (lasts && !resource.reading && performance.now() - resource.at > Math.max(lasts, refreshes())))
         resource.touch();
     return resource;
+}
+
+const RIGHTS_MS = 60000;
+
+/**
+ * Whether to offer something: the peer is asked what the roles of who has signed in allow. Who goes by none is offered all, and asked to sign in.
+ * @param {string} right
+ * @param {string} object such as service:web
+ */
+export function allowed(right, object) {
+    return !session.by_roles || !!use(`/can?may=${right}&on=${encodeURIComponent(object)}`, () => false, RIGHTS_MS).data?.allowed;
+}
+
+/** Who has signed in with a token, and its roles; null while that is not known, and for who goes by none. */
+export function identity() {
+    return session.by_roles ? use("/whoami", () => false, RIGHTS_MS).data : null;
 }
 
 /** Everything that is shown is read again. */
@@ -230,7 +248,7 @@ export async function renewSession() {
         seen(-1);
     }
     for (const resource of resources.values()) {
-        if (resource.error)
+        if (resource.error || session.by_roles)
             resource.touch();
     }
     draw();

@@ -1,4 +1,5 @@
 unit_modules = [
+    'access/door',
     'alerts/alerts', 'alerts/judge', 'alerts/wording',
     'bridges/gateways',
     'catalog/bus', 'catalog/catalog', 'catalog/mesh_addresses', 'catalog/slots_due', 'catalog/values',

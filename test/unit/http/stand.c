@@ -143,6 +143,7 @@ void stand_deinit(struct stand *s)
     while (s->services)
         put(s, &(struct lookup_service){.name = s->services->says.name, .gone = true});
     cache_deinit(&s->hub.cache);
+    rolebook_deinit(&s->hub.rolebook);
 }
 
 struct lookup_endpoint stand_endpoint(unsigned number, const struct ulid *node,

@@ -3,6 +3,7 @@
 #include "state/merge.h"
 #include "state/rows_internal.h"
 #include "test.h"
+#include "wire/gen/access.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/secret.h"
 
@@ -88,6 +89,16 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     switch (table) {
     case TABLE_ID_JOB:
         job_row_encode(out, &(struct job_row){.floor_ms = n});
+        break;
+    case TABLE_ID_ROLE:
+        role_row_encode(out, &(struct role_row){.made_ms = n});
+        break;
+    case TABLE_ID_TOKEN:
+    case TABLE_ID_APP_TOKEN:
+        token_row_encode(out, &(struct token_row){.made_ms = n});
+        break;
+    case TABLE_ID_LOGIN:
+        login_row_encode(out, &(struct login_row){.lasts_ms = n});
         break;
     case TABLE_ID_LEASE:
         lease_row_encode(out, &(struct lease_row){.number = n});
@@ -214,6 +225,8 @@ static size_t key_bytes(enum table_id table)
     static const uint8_t lengths[] = {0, 16, 16, 32, 16, 32, 3, 16, 20, 32, 16, 36,
                                       4, 16, 16, 32, 16, 5,  5, 32, 32, 32, 5,  16};
 
+    if (table == TABLE_ID_APP_TOKEN)
+        return 48;
     if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL)
         return 16;
     if (table == TABLE_ID_SEALING_KEY)

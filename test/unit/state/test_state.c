@@ -890,7 +890,7 @@ static void what_cannot_be_read_is_stored_and_passed_on(void **unused)
     struct ulid node = id_of(7);
     struct record r = {
         .namespace = bytes_str(STATE_NAMESPACE),
-        .table = (enum table_id)40,
+        .table = (enum table_id)47,
         .key = bytes_str("light"),
         .value = count_value(1),
         .version = {0, hlc_from_wall(WALL)},
@@ -900,7 +900,7 @@ static void what_cannot_be_read_is_stored_and_passed_on(void **unused)
     struct effects out = {0};
 
     record_encode(&shared, &r);
-    r.table = (enum table_id)50;
+    r.table = (enum table_id)63;
     r.key = id_key(&node);
     r.version = (struct version){1, 1};
     record_encode(&own, &r);
@@ -914,8 +914,8 @@ static void what_cannot_be_read_is_stored_and_passed_on(void **unused)
     assert_true(state_digest(s) == state_digest(again));
     /* the node is forgotten, and what only it could write goes with it */
     assert_int_equal(state_put(s, TABLE_ID_VERDICT, id_key(&node), verdict_value(true), 1, 0), 0);
-    assert_non_null(state_get(s, (enum table_id)40, bytes_str("light")));
-    assert_null(state_get(s, (enum table_id)50, id_key(&node)));
+    assert_non_null(state_get(s, (enum table_id)47, bytes_str("light")));
+    assert_null(state_get(s, (enum table_id)63, id_key(&node)));
     assert_int_equal(state_merge(s, buf_bytes(&own)), STATE_OLD);
     effects_deinit(&out);
     buf_deinit(&shared);

@@ -1,0 +1,206 @@
+/* Roles are put, removed and listed. */
+#include "control/access/access_requests.h"
+#include "control/common/reply.h"
+#include "trust/access_text.h"
+
+/* ---- somebody has to be left who may grant ---- */
+
+/* Whether a good token of `tokens` may, by the roles of `roles`. */
+static bool some_token_grants(const struct rolebook *tokens, const struct rolebook *roles,
+                              kith_time wall_us)
+{
+    struct authority_subject who;
+
+    for (const struct rolebook_entry *e = rolebook_first(tokens, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        if (rolebook_token_state(&e->token, wall_us) != BEARER_GOOD)
+            continue;
+        rolebook_subject(roles, e->token.name, e->token.roles, e->token.roles_n, &who);
+        if (may(&who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS), /* why= */ NULL))
+            return true;
+    }
+    return false;
+}
+
+/* A role as it is to be. */
+struct role_change {
+    struct bytes name;
+    struct bytes value; /* empty: removed */
+};
+
+static bool takes_last_grant(const struct access_ask *a, const struct role_change *changes,
+                             uint32_t n)
+{
+    const struct rolebook *now = &a->context->rolebook;
+    struct rolebook then = {0};
+    struct row row = {0};
+
+    if (!some_token_grants(now, now, a->turn->wall_us))
+        return false;
+    while (state_walk(a->turn->state, TABLE_ID_ROLE, &row))
+        rolebook_take(&then, TABLE_ID_ROLE, row.key, row.value);
+    for (uint32_t i = 0; i < n; i++)
+        rolebook_take(&then, TABLE_ID_ROLE, changes[i].name, changes[i].value);
+    bool takes = !some_token_grants(now, &then, a->turn->wall_us);
+
+    rolebook_deinit(&then);
+    return takes;
+}
+
+/* False: they are refused, and the answer says so. */
+static bool write_changes(struct access_ask *a, const struct role_change *changes, uint32_t n,
+                          bool force)
+{
+    if ((!force || a->in->rights->token) && takes_last_grant(a, changes, n)) {
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
+                  "this would take the right to grant from the last token that has it: give it to "
+                  "another one first. With an operator's key or at the daemon's socket, --force "
+                  "does it anyway");
+        return false;
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        if (access_write(a->turn, TABLE_ID_ROLE, changes[i].name, changes[i].value) == 0)
+            continue;
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_READY, BYTES_FMT " cannot be written now",
+                  BYTES_ARG(changes[i].name));
+        return false;
+    }
+    return true;
+}
+
+/* ---- put ---- */
+
+static bool is_among(const struct put_roles *r, uint32_t n, struct bytes name)
+{
+    uint32_t i = 0;
+
+    while (i < n && !bytes_equal(r->roles[i].name, name))
+        i++;
+    return i < n;
+}
+
+/* NULL, or why the role at this place of the request cannot be. */
+static const char *vet(struct access_ask *a, const struct put_roles *r, uint32_t at)
+{
+    const struct role_row *role = &r->roles[at];
+    const char *why = access_check_role_name(role->name);
+
+    if (!why && is_among(r, at, role->name))
+        why = "it is there twice";
+    for (uint32_t i = 0; !why && i < role->includes_n; i++) {
+        if (!rolebook_knows_role(&a->context->rolebook, role->includes[i]) &&
+            !is_among(r, r->roles_n, role->includes[i]))
+            why = arena_printf(&a->mem, "there is no role " BYTES_FMT " to include",
+                               BYTES_ARG(role->includes[i]));
+    }
+    return why;
+}
+
+static struct bytes value_of(struct access_ask *a, struct role_row role)
+{
+    const struct rolebook_entry *held =
+        rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, role.name);
+    struct buf value = {0};
+
+    role.changed_ms = a->turn->wall_us / KITH_MS;
+    role.made_ms = held ? held->role.made_ms : role.changed_ms;
+    role_row_encode(&value, &role);
+    struct bytes kept = arena_bytes(&a->mem, buf_bytes(&value));
+
+    buf_deinit(&value);
+    return kept;
+}
+
+void roles_put(struct access_ask *a, const void *request)
+{
+    const struct put_roles *r = request;
+    struct role_change *changes = arena_array(&a->mem, r->roles_n, sizeof(*changes));
+    uint32_t count = a->context->rolebook.roles_n;
+
+    for (uint32_t i = 0; i < r->roles_n; i++) {
+        const char *why = vet(a, r, i);
+
+        if (why) {
+            turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "role " BYTES_FMT ": %s",
+                      BYTES_ARG(r->roles[i].name), why);
+            return;
+        }
+        changes[i] = (struct role_change){r->roles[i].name, value_of(a, r->roles[i])};
+        count += !rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, changes[i].name);
+    }
+    if (!r->roles_n)
+        turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST, "there is no role in it");
+    else if (count > ROLES_MAX && count > a->context->rolebook.roles_n)
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "a cluster has %u roles at most", ROLES_MAX);
+    else if (!write_changes(a, changes, r->roles_n, r->force))
+        return;
+    else if (r->roles_n == 1)
+        access_done(a, &r->ack, "the role " BYTES_FMT " is in effect", BYTES_ARG(changes[0].name));
+    else
+        access_done(a, &r->ack, "%u roles are in effect", (unsigned)r->roles_n);
+}
+
+/* ---- removed and listed ---- */
+
+static void not_found(struct access_ask *a, struct bytes name)
+{
+    turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
+              "there is no role " BYTES_FMT ": `kith role list` shows those that there are",
+              BYTES_ARG(name));
+}
+
+void roles_drop(struct access_ask *a, const void *request)
+{
+    const struct drop_role *r = request;
+
+    if (rolebook_ready_made_named(r->name))
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "role " BYTES_FMT ": %s", BYTES_ARG(r->name),
+                  access_check_role_name(r->name));
+    else if (!rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, r->name))
+        not_found(a, r->name);
+    else if (write_changes(a, &(struct role_change){.name = r->name}, 1, r->force))
+        access_done(a, &r->ack, "the role " BYTES_FMT " is removed", BYTES_ARG(r->name));
+}
+
+static uint32_t list_all(const struct rolebook *rolebook, struct role_row *ret, uint32_t room)
+{
+    uint32_t n = 0;
+
+    for (; rolebook_ready_made(n); n++)
+        ret[n] = *rolebook_ready_made(n);
+    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_ROLE); e && n < room;
+         e = rolebook_next(e)) {
+        ret[n] = e->role;
+        ret[n++].source = (struct bytes){0}; /* its rules say the same */
+    }
+    return n;
+}
+
+void roles_answer(struct access_ask *a, const void *request)
+{
+    const struct get_roles *r = request;
+    const struct rolebook *rolebook = &a->context->rolebook;
+    uint32_t room = rolebook->roles_n + ROLEBOOK_READY_MADE;
+    struct authority_subject who;
+    struct buf out = {0};
+
+    if (room > ROLE_LIST_ROLES_MAX_ITEMS)
+        room = ROLE_LIST_ROLES_MAX_ITEMS;
+    if (r->name.len && !rolebook_knows_role(rolebook, r->name)) {
+        not_found(a, r->name);
+        return;
+    }
+    struct role_row *items = arena_array(&a->mem, room, sizeof(*items));
+    struct role_list says = {.roles = items, .roles_n = 1};
+
+    if (r->name.len) {
+        rolebook_subject(rolebook, r->name, &r->name, 1, &who);
+        items[0] =
+            who.roles[0].row ? *who.roles[0].row : authority_role_shown(&who.roles[0], &a->mem);
+    } else {
+        says.roles_n = list_all(rolebook, items, room);
+    }
+    role_list_encode(&out, &says);
+    reply_send(a->turn, a->in, WIRE_ROLE_LIST, &out);
+    buf_deinit(&out);
+}
