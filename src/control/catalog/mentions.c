@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "control/catalog/names.h"
+#include "graph/graph_query.h"
 
 static void mention_add(struct service *s, struct bytes name)
 {
@@ -36,28 +37,42 @@ void mentions_clear(struct catalog *c, struct service *s)
     s->mentions_n = 0;
 }
 
+/* A node stays while an edge leads to it: the rows of its service may come after its name, in any order. */
+static void drop_if_alone(struct catalog *c, const struct ulid *id, struct arena *mem)
+{
+    const struct service *s = catalog_get(c, id);
+
+    if ((!s || !s->known) && !graph_dependants(c->graph, id, mem).count)
+        graph_remove_node(c->graph, id);
+}
+
 void mentions_edges(struct catalog *c, const struct service *s)
 {
+    bool states = s->known && service_has_spec(s) && !service_is_alias(c, s);
     struct ulid to[SERVICE_SPEC_NEEDS_MAX_ITEMS];
-    struct row spec;
+    struct arena mem = {0};
+    struct row spec = {0};
     size_t count = 0;
 
-    if (!s->known || !service_has_spec(s) || service_is_alias(c, s)) {
-        graph_remove_node(c->graph, &s->id);
-        return;
-    }
-    for (uint32_t k = 1; k < s->mentions_n; k++) { /* its needs */
+    for (uint32_t k = 1; states && k < s->mentions_n; k++) { /* its needs */
         if (names_find(&c->names, s->mentions[k].name, &to[count]) &&
             !ulid_equal(&to[count], &s->id))
             count++;
     }
     if (count == 0 && !graph_has_node(c->graph, &s->id))
         return; /* most services have no edges, and need no node then */
-    content_read(s->contents[1], &spec);
+    struct graph_ids before = graph_dependencies(c->graph, &s->id, &mem);
+
+    if (states)
+        content_read(s->contents[1], &spec);
     (void)graph_set_edges(c->graph, &s->id, to, count,
                           (struct graph_rank){.major = spec.version.major,
                                               .minor = spec.version.minor,
                                               .id = s->row.spec});
+    for (size_t k = 0; k < before.count; k++)
+        drop_if_alone(c, &before.ids[k], &mem);
+    drop_if_alone(c, &s->id, &mem);
+    arena_deinit(&mem);
 }
 
 bool mentions_relate(const struct catalog *c, const struct service *s)
