@@ -1877,6 +1877,99 @@ paths:
             X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
         '304': {description: It still is.}
         default: {$ref: '#/components/responses/Error'}
+  /graph/versions:
+    get:
+      operationId: graphVersions
+      tags: [services]
+      summary: When dependencies changed, the newest first.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/GraphVersion'}}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
+        '304': {description: It still is.}
+        default: {$ref: '#/components/responses/Error'}
+  /graph/diff:
+    get:
+      operationId: graphDiff
+      tags: [services]
+      summary: In which dependencies two versions of the graph differ.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      - {name: from, in: query, description: 'a number or a command; without it the version before `to`', schema: {type: string}}
+      - {name: to, in: query, description: 'likewise; without it the newest', schema: {type: string}}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/GraphDiff'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
+        '304': {description: It still is.}
+        default: {$ref: '#/components/responses/Error'}
+  /impact/{name}:
+    parameters:
+    - {name: name, in: path, required: true, description: a service or a host, schema: {type: string}}
+    get:
+      operationId: impact
+      tags: [services]
+      summary: What would stop, and what would degrade, if a service or a host were lost.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/Impact'}}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
+        '304': {description: It still is.}
+        default: {$ref: '#/components/responses/Error'}
+  /health:
+    get:
+      operationId: health
+      tags: [services]
+      summary: How well the cluster or a part of it is, and what that score is made of.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      - {name: of, in: query, description: 'a service, a host, SERVICE/SLOT or the id of an instance; without it the cluster', schema: {type: string}}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Health'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
+        '304': {description: It still is.}
+        default: {$ref: '#/components/responses/Error'}
   /why/{what}:
     parameters:
     - name: what
@@ -3330,6 +3423,108 @@ components:
         text: {type: string}
       required: [instance, offset, next, text]
       additionalProperties: false
+    GraphVersion:
+      type: object
+      description: The graph after one change. It has no command when a service went back by itself.
+      properties:
+        version: {type: integer}
+        at: {type: string}
+        command: {type: [string, 'null']}
+        edges: {type: integer}
+        added: {type: integer}
+        removed: {type: integer}
+        changed: {type: integer}
+        services: {type: array, items: {type: string}}
+      required: [version, at, command, edges, added, removed, changed, services]
+      additionalProperties: false
+    EdgeChange:
+      type: object
+      description: An edge that came, went, or is of another kind.
+      properties:
+        change: {type: string, enum: [added, removed, changed]}
+        from: {type: string}
+        to: {type: string}
+        before: {type: string, enum: [none, wants, needs, needs_wait, needs_restart, needs_stop]}
+        after: {type: string, enum: [none, wants, needs, needs_wait, needs_restart, needs_stop]}
+        command: {type: [string, 'null']}
+      required: [change, from, to, before, after, command]
+      additionalProperties: false
+    GraphDiff:
+      type: object
+      description: What leads from one version of the graph to another.
+      properties:
+        from_version: {type: integer}
+        to_version: {type: integer}
+        changes: {type: array, items: {$ref: '#/components/schemas/EdgeChange'}}
+      required: [from_version, to_version, changes]
+      additionalProperties: false
+    Impact:
+      type: object
+      description: A service that a loss reaches.
+      properties:
+        service: {type: string}
+        effect: {type: string, enum: [degrades, restarts, waits, stops, down]}
+        through: {type: string}
+        why: {type: string}
+      required: [service, effect, through, why]
+      additionalProperties: false
+    HealthPart:
+      type: object
+      description: One of the terms of which a score is the sum.
+      properties:
+        name: {type: string}
+        points: {type: integer}
+        of: {type: integer}
+        why: {type: string}
+      required: [name, points, of, why]
+      additionalProperties: false
+    HealthItem:
+      type: object
+      description: A host, service or instance that belongs to what was asked about.
+      properties:
+        kind: {type: string, enum: [cluster, host, service, instance]}
+        name: {type: string}
+        state: {type: string, enum: [idle, healthy, degraded, down]}
+        score: {type: [integer, 'null']}
+        why: {type: string}
+      required: [kind, name, state, score, why]
+      additionalProperties: false
+    Uptime:
+      type: object
+      description: For how much of a window an instance was ready.
+      properties:
+        window_ms: {type: integer}
+        ready_percent: {type: [number, 'null']}
+        ready_ms: {type: integer}
+        observed_ms: {type: integer}
+      required: [window_ms, ready_percent, ready_ms, observed_ms]
+      additionalProperties: false
+    CheckRecord:
+      type: object
+      description: How a check went.
+      properties:
+        at: {type: string}
+        check: {type: string, enum: [readiness, startup, liveness]}
+        ok: {type: boolean}
+        took_ms: {type: [number, 'null']}
+        output: {type: string}
+      required: [at, check, ok, took_ms, output]
+      additionalProperties: false
+    Health:
+      type: object
+      description: A score of 0 to 100, and what it is made of.
+      properties:
+        kind: {type: string, enum: [cluster, host, service, instance]}
+        name: {type: string}
+        state: {type: string, enum: [idle, healthy, degraded, down]}
+        score: {type: [integer, 'null']}
+        items_left_out: {type: integer}
+        parts: {type: array, items: {$ref: '#/components/schemas/HealthPart'}}
+        items: {type: array, items: {$ref: '#/components/schemas/HealthItem'}}
+        uptime: {type: array, items: {$ref: '#/components/schemas/Uptime'}}
+        results: {type: array, items: {$ref: '#/components/schemas/CheckRecord'}}
+      required: [kind, name, state, score, parts, items, uptime, results]
+      additionalProperties: false
     Graph:
       type: object
       description: Which service needs which.
@@ -3357,6 +3552,8 @@ components:
               to: {type: string}
               held: {type: boolean, description: 'held out: it would close a cycle'}
               missing: {type: boolean}
+              on_loss: {type: string, enum: [ignore, wait, restart, stop]}
+              why: {type: string, description: which cycle an edge that is held out would close}
             required: [from, kind, to, held, missing]
             additionalProperties: false
       required: [nodes, edges]

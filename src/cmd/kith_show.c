@@ -105,22 +105,6 @@ int kith_endpoints(struct kith *k)
     return ask_and_show(k, WIRE_GET_ENDPOINTS, &request, WIRE_ENDPOINTS, VIEW_LIST);
 }
 
-int kith_graph(struct kith *k)
-{
-    int status;
-
-    if (!args_has(&k->args, FLAG_DOT))
-        return ask_and_show(k, WIRE_GET_GRAPH, &(struct get_graph){0}, WIRE_SERVICE_GRAPH,
-                            VIEW_ONE);
-    const struct service_graph *graph =
-        ask(k, WIRE_GET_GRAPH, &(struct get_graph){0}, WIRE_SERVICE_GRAPH, &status);
-
-    if (!graph)
-        return status;
-    view_dot(&k->out, graph);
-    return kith_print(k);
-}
-
 int kith_commands(struct kith *k)
 {
     struct get_commands request = {.limit = (uint32_t)k->args.number[FLAG_LIMIT]};

@@ -13,6 +13,7 @@
 #include "control/flags/flag_trials.h"
 #include "control/host/adopt.h"
 #include "control/host/app_token.h"
+#include "control/host/checking.h"
 #include "control/host/disk_limit.h"
 #include "control/host/host.h"
 #include "control/host/lifecycle.h"
@@ -353,7 +354,7 @@ void control_checked(struct control *c, struct turn *t, const struct event_check
         x->dirty = true;
         if (checkrun_checked(&c->endpoints, x, t, e))
             return;
-    } else if (lifecycle_checked(x, t, i, e)) {
+    } else if (checking_result(x, t, i, e)) {
         x->dirty = true;
     } else { /* as most are: what would be decided is what was */
         i->at_us = kith_time_min(i->at_us, lifecycle_deadline(i));

@@ -3,6 +3,8 @@ kith_control = static_library(
     'kith_control',
     files(
         'catalog/alike.c', 'catalog/bus.c', 'catalog/catalog.c', 'catalog/flag_rows.c', 'catalog/function_text.c', 'catalog/claims.c', 'catalog/leases.c', 'catalog/schedule.c', 'catalog/lookup_changes.c', 'catalog/lost.c', 'catalog/mesh_addresses.c', 'catalog/mentions.c', 'catalog/names.c', 'catalog/patterns.c', 'catalog/realm_rows.c', 'catalog/service_counts.c', 'catalog/service_rows.c', 'catalog/progress.c', 'catalog/values.c', 'catalog/instances.c', 'catalog/specs.c', 'catalog/stills.c', 'catalog/stopping.c', 'catalog/service_status.c', 'catalog/slot_addresses.c', 'catalog/slots_due.c', 'catalog/versions.c', 'catalog/voters.c',
+        'catalog/edge_history.c', 'catalog/edges.c', 'placement/impact.c', 'requests/graph_requests.c',
+        'host/check_log.c', 'host/checking.c', 'host/flap.c', 'host/host_needs.c', 'host/uptime.c', 'requests/health_request.c', 'requests/score.c',
         'common/confirm.c', 'common/context.c', 'common/drains.c', 'common/hostaddr.c', 'common/reply.c', 'common/rests.c', 'common/service_events.c', 'common/zones.c',
         'alerts/alert_list.c', 'alerts/alert_requests.c', 'alerts/alert_rows.c', 'alerts/alerts.c', 'alerts/facts.c', 'alerts/heal_rows.c',
         'alerts/judge.c', 'alerts/misnamed.c', 'alerts/receivers.c', 'alerts/rules.c', 'alerts/wording.c',

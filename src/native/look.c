@@ -3,6 +3,8 @@
 #include "native/native_ask.h"
 #include "view/view.h"
 #include "wire/gen/bridge.h"
+#include "wire/gen/graph.h"
+#include "wire/gen/health.h"
 #include "wire/text.h"
 
 #define COMMANDS_MAX 1000u /* the newest are what a list is made of */
@@ -117,6 +119,30 @@ void native_graph(struct exchange *x)
 {
     native_ask(x, WIRE_GET_GRAPH, &(struct get_graph){0},
                target_flag(&x->target, "dot") ? as_dot : native_one);
+}
+
+void native_graph_versions(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_GRAPH_VERSIONS, &(struct get_graph_versions){0}, native_list);
+}
+
+void native_graph_diff(struct exchange *x)
+{
+    struct get_graph_diff request = {.from = target_get(&x->target, "from"),
+                                     .to = target_get(&x->target, "to")};
+
+    native_ask(x, WIRE_GET_GRAPH_DIFF, &request, native_one);
+}
+
+void native_impact(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_IMPACT, &(struct get_impact){.name = x->match.args[0]}, native_list);
+}
+
+void native_health(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_HEALTH, &(struct get_health){.of = target_get(&x->target, "of")},
+               native_one);
 }
 
 void native_rollout(struct exchange *x)

@@ -39,6 +39,10 @@ void native_instance(struct exchange *x);
 void native_logs(struct exchange *x); /* `offset`, `tail`, `raw` */
 void native_sessions(struct exchange *x);
 void native_graph(struct exchange *x); /* `dot` */
+void native_graph_versions(struct exchange *x);
+void native_graph_diff(struct exchange *x); /* `from`, `to` */
+void native_impact(struct exchange *x);
+void native_health(struct exchange *x); /* `of` */
 void native_why(struct exchange *x);
 void native_why_not(struct exchange *x);
 void native_what_if(struct exchange *x); /* `lose` */

@@ -255,6 +255,8 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
     refuse_data_variable(c, args);
     refuse_data_variable(c, yaml_get(document, "env"));
     refuse_data_in(c, document, "check");
+    refuse_data_in(c, document, "startup");
+    refuse_data_in(c, document, "liveness");
     refuse_data_in(c, document, "before_start");
     refuse_data_in(c, document, "before_stop");
 }

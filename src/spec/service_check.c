@@ -217,27 +217,27 @@ static void check_env(struct schema_context *c, const struct yaml_node *document
 
 /* ---- check ---- */
 
-static void check_check(struct schema_context *c, struct service_spec *spec,
-                        const struct yaml_node *document)
+static void check_check(struct schema_context *c, const struct service_spec *spec,
+                        const struct yaml_node *document, const char *key, struct check_spec *check)
 {
-    const struct yaml_node *map = yaml_get(document, "check");
-    struct check_spec *check = &spec->check;
+    const struct yaml_node *map = yaml_get(document, key);
 
-    if (!map || map->kind != YAML_MAP)
+    if (!check || !map || map->kind != YAML_MAP)
         return;
+    check_program(c, map, key);
+    check_texts(c, spec, map, "exec");
     if (check->kind == CHECK_KIND_NONE && !yaml_get(map, "ttl"))
         spec_error(c->errors, map->at,
-                   "check: of what? Write one of http: /, tcp: PORTNAME, "
-                   "exec: [prog]");
+                   "%s: of what? Write one of http: /, tcp: PORTNAME, exec: [prog]", key);
     if (check->kind != CHECK_KIND_HTTP && check->kind != CHECK_KIND_TCP)
         return;
     if (!check->port.len && spec->ports_n == 1)
         check->port = spec->ports[0].name;
     if (!check->port.len)
-        spec_error(c->errors, map->at, "check: of which port? Write port: NAME, as in ports");
+        spec_error(c->errors, map->at, "%s: of which port? Write port: NAME, as in ports", key);
     else if (!has_port(spec, check->port))
-        spec_error(c->errors, map->at, "check: there is no port " BYTES_FMT "; declare it in ports",
-                   BYTES_ARG(check->port));
+        spec_error(c->errors, map->at, "%s: there is no port " BYTES_FMT "; declare it in ports",
+                   key, BYTES_ARG(check->port));
 }
 
 /* ---- needs ---- */
@@ -275,24 +275,24 @@ static void check_size(struct schema_context *c, const struct service_spec *spec
 void service_check(struct schema_context *c, struct service_spec *spec,
                    const struct yaml_node *document)
 {
-    const struct yaml_node *run = yaml_get(document, "run"), *check = yaml_get(document, "check");
+    const struct yaml_node *run = yaml_get(document, "run");
     const struct yaml_node *before = yaml_get(document, "before_start"),
                            *after = yaml_get(document, "before_stop");
 
     container_check(c, spec, document);
     check_program(c, run, "run");
-    check_program(c, check, "check");
     check_program(c, before, "before_start");
     check_program(c, after, "before_stop");
     check_env(c, document);
     secret_keys_check(c, document);
-    check_check(c, spec, document);
+    check_check(c, spec, document, "check", &spec->check);
+    check_check(c, spec, document, "startup", (struct check_spec *)(uintptr_t)spec->startup);
+    check_check(c, spec, document, "liveness", (struct check_spec *)(uintptr_t)spec->liveness);
     check_needs(c, spec, document);
     check_texts(c, spec, run, "exec");
     check_texts(c, spec, run, "function");
     check_texts(c, spec, run, "args");
     check_texts(c, spec, run, "hosts");
-    check_texts(c, spec, check, "exec");
     check_texts(c, spec, before, "exec");
     check_texts(c, spec, after, "exec");
     check_texts(c, spec, document, "env");

@@ -1,6 +1,7 @@
 #include "spec/service_file.h"
 
 #include "graph/cycles.h"
+#include "spec/edge_keys.h"
 #include "spec/service_check.h"
 #include "spec/service_keys.h"
 
@@ -100,7 +101,8 @@ static void add_needs(struct file *f, uint32_t from)
     if (!needs)
         return;
     for (const struct yaml_node *item = needs->items; item; item = item->next) {
-        uint32_t to = find(f, item->text);
+        struct yaml_node name = edge_keys_name(needs, item);
+        uint32_t to = find(f, name.text);
         struct ulid to_id = id_of(to);
 
         if (to == f->count)
@@ -108,7 +110,7 @@ static void add_needs(struct file *f, uint32_t from)
         struct graph_rank rank = {.minor = graph_edge_count(f->graph) + 1};
 
         if (graph_set_edge(f->graph, &from_id, &to_id, rank) == GRAPH_HELD)
-            report_cycle(f, graph_cycle_path(f->graph, &from_id, &to_id, f->c->mem), item->at);
+            report_cycle(f, graph_cycle_path(f->graph, &from_id, &to_id, f->c->mem), name.at);
     }
 }
 

@@ -2,7 +2,9 @@
 
 #include "spec/abroad_keys.h"
 #include "spec/artifact_keys.h"
+#include "spec/check_keys.h"
 #include "spec/container_keys.h"
+#include "spec/edge_keys.h"
 #include "spec/file_keys.h"
 #include "spec/function_keys.h"
 #include "spec/job_keys.h"
@@ -152,80 +154,7 @@ static void read_duration_or_off(struct schema_context *c, const struct schema_k
     schema_read_value(c, &duration, node, field);
 }
 
-/* ---- check ---- */
-
-static void set_kind(struct schema_context *c, const struct schema_key *key,
-                     const struct yaml_node *node, struct check_spec *check, enum check_kind kind)
-{
-    if (check->kind != CHECK_KIND_NONE)
-        spec_error(c->errors, node->key_at,
-                   "check.%s: a check has one of http, tcp and exec: remove the others", key->name);
-    check->kind = kind;
-}
-
-static void read_http(struct schema_context *c, const struct schema_key *key,
-                      const struct yaml_node *node, void *field)
-{
-    struct check_spec *check = field;
-    struct schema_key text = *key;
-
-    set_kind(c, key, node, check, CHECK_KIND_HTTP);
-    text.type = SCHEMA_TEXT;
-    text.offset = offsetof(struct check_spec, path);
-    schema_read_value(c, &text, node, check);
-    if (!check->path.len)
-        return;
-    bool good = check->path.data[0] == '/';
-
-    for (size_t i = 0; i < check->path.len; i++) /* no blank, no line break into the request */
-        good = good && check->path.data[i] > 0x20 && check->path.data[i] < 0x7f;
-    if (!good)
-        schema_refuse(c, key, node->at, "a path begins with / and has no blanks");
-}
-
-static void read_tcp(struct schema_context *c, const struct schema_key *key,
-                     const struct yaml_node *node, void *field)
-{
-    struct check_spec *check = field;
-    struct schema_key name = *key;
-
-    set_kind(c, key, node, check, CHECK_KIND_TCP);
-    name.type = SCHEMA_NAME;
-    name.offset = offsetof(struct check_spec, port);
-    schema_read_value(c, &name, node, check);
-}
-
-static void read_exec(struct schema_context *c, const struct schema_key *key,
-                      const struct yaml_node *node, void *field)
-{
-    struct check_spec *check = field;
-    struct schema_key list = *key;
-
-    set_kind(c, key, node, check, CHECK_KIND_EXEC);
-    list.type = SCHEMA_TEXTS;
-    list.offset = offsetof(struct check_spec, argv);
-    list.offset_n = offsetof(struct check_spec, argv_n);
-    schema_read_value(c, &list, node, check);
-}
-
 /* ---- tables ---- */
-
-static const struct schema_key check_keys[] = {
-    {"http", "http: /health", SCHEMA_CUSTOM, .read = read_http, .min = 1,
-     .max = CHECK_SPEC_PATH_MAX},
-    {"tcp", "tcp: NAME, a port's name", SCHEMA_CUSTOM, .read = read_tcp},
-    {"exec", "exec: [prog, arg]", SCHEMA_CUSTOM, .read = read_exec, .max = CHECK_SPEC_ARGV_MAX,
-     .max_items = CHECK_SPEC_ARGV_MAX_ITEMS},
-    LATER("ttl", "use http, tcp or exec"),
-    {"port", "port: NAME, as in ports", SCHEMA_NAME, FIELD(check_spec, port)},
-    {"every", "every: 1s", SCHEMA_DURATION_MS, FIELD(check_spec, every_ms), .min = 50,
-     .max = DAY_MS},
-    {"timeout", "timeout: 500ms", SCHEMA_DURATION_MS, FIELD(check_spec, timeout_ms), .min = 1,
-     .max = DAY_MS},
-    {"fail", "fail: 3", SCHEMA_U32, FIELD(check_spec, fail), .min = 1, .max = 1000},
-    {"pass", "pass: 1", SCHEMA_U32, FIELD(check_spec, pass), .min = 1, .max = 1000},
-};
-static const struct schema check_schema = {"check", "check.", TABLE(check_keys)};
 
 static const struct schema_key run_keys[] = {
     {"exec", "exec: [prog, arg, \"${addr}\"]", SCHEMA_TEXTS, LIST(service_spec, argv),
@@ -399,12 +328,16 @@ static const struct schema_key service_keys[] = {
     {"run", "run: {exec: [prog, arg]}", SCHEMA_MAP, .required = true, .sub = &run_schema},
     {"ports", "ports: {http: auto}", SCHEMA_CUSTOM, .read = read_ports,
      .max_items = SERVICE_SPEC_PORTS_MAX_ITEMS},
-    {"needs", "needs: [redis]", SCHEMA_NAMES, LIST(service_spec, needs),
+    {"needs", "needs: [redis]", SCHEMA_CUSTOM, .read = edge_keys_read_needs,
      .max_items = SERVICE_SPEC_NEEDS_MAX_ITEMS},
-    {"wants", "wants: [cache]", SCHEMA_NAMES, LIST(service_spec, wants),
+    {"wants", "wants: [cache]", SCHEMA_CUSTOM, .read = edge_keys_read_wants,
      .max_items = SERVICE_SPEC_WANTS_MAX_ITEMS},
     {"check", "check: {http: /, port: http}", SCHEMA_MAP, FIELD(service_spec, check),
      .sub = &check_schema},
+    {"startup", "startup: {http: /started, fail: 60}", SCHEMA_CUSTOM,
+     .read = check_keys_read_startup},
+    {"liveness", "liveness: {http: /alive}", SCHEMA_CUSTOM, .read = check_keys_read_liveness},
+    {"readiness", "check: {http: /ready}", SCHEMA_CUSTOM, .read = check_keys_refuse_readiness},
     {"resources", "resources: {cpu: 0.5, memory: 64MiB}", SCHEMA_MAP, .sub = &resources_schema},
     {"place", "place: {strategy: spread}", SCHEMA_MAP, .sub = &place_schema},
     {"partition", "partition: available, quorum or owner", SCHEMA_CHOICE,

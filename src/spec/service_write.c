@@ -1,6 +1,8 @@
 #include "spec/service_write.h"
 
 #include "spec/abroad_keys.h"
+#include "spec/check_keys.h"
+#include "spec/edge_keys.h"
 #include "spec/function_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
@@ -180,12 +182,13 @@ static void write_volumes(struct buf *out, const struct container_spec *box)
     }
 }
 
-static void write_check(struct buf *out, const struct check_spec *c)
+static void write_check(struct buf *out, const char *key, const struct check_spec *c,
+                        struct check_spec defaults)
 {
-    const struct check_spec *d = &service_defaults.check;
-    struct line l = {out, "check", false};
+    const struct check_spec *d = &defaults;
+    struct line l = {out, key, false};
 
-    switch (c->kind) {
+    switch (c ? c->kind : CHECK_KIND_NONE) {
     case CHECK_KIND_NONE:
         return;
     case CHECK_KIND_HTTP:
@@ -446,9 +449,11 @@ void service_write(struct buf *out, const struct service_spec *s)
     }
     write_volumes(out, &s->container);
     write_ports(out, s);
-    write_names(out, "needs", s->needs, s->needs_n);
+    edge_keys_write_needs(out, s);
     write_names(out, "wants", s->wants, s->wants_n);
-    write_check(out, &s->check);
+    write_check(out, "startup", s->startup, check_keys_startup_defaults());
+    write_check(out, "check", &s->check, service_defaults.check);
+    write_check(out, "liveness", s->liveness, service_defaults.check);
     write_resources(out, s);
     write_place(out, s);
     write_restart(out, &s->restart);

@@ -58,6 +58,7 @@ struct members;
 #define FEATURE_BUS      3 /* messages, ${messages.WHAT} */
 #define FEATURE_SECRETS  3 /* secrets, tables secret and sealing_key */
 #define FEATURE_ROLES    3 /* tables role, token, login and app_token, ${token} */
+#define FEATURE_HEALTH   3 /* startup, liveness, on_loss, message get_health, table past_edges */
 #define FEATURE_REALMS   3 /* table realm */
 #define FEATURE_CROSSING 3 /* topic_message.abroad */
 #define FEATURE_MESH     2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */

@@ -303,6 +303,10 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_INSTANCES:
     case WIRE_GET_ENDPOINTS:
     case WIRE_GET_GRAPH:
+    case WIRE_GET_GRAPH_VERSIONS:
+    case WIRE_GET_GRAPH_DIFF:
+    case WIRE_GET_IMPACT:
+    case WIRE_GET_HEALTH:
     case WIRE_GET_COMMANDS:
     case WIRE_GET_WHY:
     case WIRE_GET_WHY_NOT:

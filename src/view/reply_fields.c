@@ -2,8 +2,10 @@
 
 #include "base/duration.h"
 #include "view/access_fields.h"
+#include "view/alert_fields.h"
 #include "view/bridge_fields.h"
 #include "view/flag_fields.h"
+#include "view/graph_fields.h"
 #include "view/heal_fields.h"
 #include "view/job_fields.h"
 #include "view/safe.h"
@@ -359,50 +361,6 @@ static const struct column changed_items[] = {
 };
 static COLUMNS(changed, changed);
 
-static json_t *alert_state(const void *item)
-{
-    const struct alert_info *a = item;
-
-    if (a->over_ms)
-        return json_string("over");
-    return json_string(a->silenced_ms ? "silenced" : a->acked_by.len ? "acknowledged" : "open");
-}
-
-static const struct column alert_items[] = {
-    {.name = "id", .title = "ID", .field = "id"},
-    {.name = "severity", .title = "SEVERITY", .field = "severity"},
-    {.name = "state", .title = "STATE", .as = COLUMN_MADE, .make = alert_state},
-    {.name = "acknowledged_by", .title = "BY", .field = "acked_by"},
-    {.name = "rule", .title = "RULE", .field = "rule"},
-    {.name = "subject", .title = "SUBJECT", .field = "subject"},
-    {.name = "since", .title = "SINCE", .field = "since_ms", .as = COLUMN_TIME},
-    {.name = "until", .title = "UNTIL", .wide = true, .field = "over_ms", .as = COLUMN_TIME},
-    {.name = "text", .title = "TEXT", .field = "text"},
-    {.name = "advice", .title = "WHAT TO DO", .wide = true, .field = "advice"},
-    {.name = "silenced_until", .field = "silenced_ms", .as = COLUMN_TIME},
-    {.name = "series", .field = "series"},
-};
-static COLUMNS(alert, alert_info);
-
-static const struct column silence_items[] = {
-    {.name = "id", .title = "ID", .field = "id"},
-    {.name = "what", .title = "WHAT", .field = "what"},
-    {.name = "until", .title = "UNTIL", .field = "until_ms", .as = COLUMN_TIME},
-    {.name = "by", .title = "BY", .field = "by"},
-    {.name = "why", .title = "WHY", .field = "why"},
-};
-static COLUMNS(silence, silence_info);
-
-static const struct column rule_items[] = {
-    {.name = "name", .title = "RULE", .field = "name"},
-    {.name = "severity", .title = "SEVERITY", .field = "severity"},
-    {.name = "off", .title = "OFF", .field = "off"},
-    {.name = "when", .title = "WHEN", .field = "when"},
-    {.name = "says", .title = "SAYS", .wide = true, .field = "says"},
-    {.name = "advice", .title = "WHAT TO DO", .wide = true, .field = "advice"},
-};
-static COLUMNS(rule, alert_rule);
-
 static const struct column session_told_items[] = {
     {.name = "id", .title = "ID", .field = "id"},
     {.name = "node", .title = "NODE", .field = "node"},
@@ -441,6 +399,10 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_CHECK_RESULTS, .list = "results", .columns = &check_result_columns},
     {.kind = WIRE_ENDPOINTS, .list = "endpoints", .columns = &endpoint_columns},
     {.kind = WIRE_SERVICE_GRAPH, .columns = &graph_columns},
+    {.kind = WIRE_GRAPH_VERSIONS, .list = "versions", .columns = &graph_version_columns},
+    {.kind = WIRE_GRAPH_DIFF, .columns = &graph_diff_columns},
+    {.kind = WIRE_IMPACT_LIST, .list = "services", .columns = &impact_columns},
+    {.kind = WIRE_HEALTH_REPORT, .columns = &health_columns},
     {.kind = WIRE_COMMANDS, .list = "commands", .columns = &command_columns},
     {.kind = WIRE_ROLLOUT, .columns = &rollout_columns},
     {.kind = WIRE_WHY, .columns = &why_columns, .text = "lines"},

@@ -215,9 +215,11 @@ static const struct column edge_items[] = {
     {.name = "from", .title = "FROM", .field = "from"},
     {.name = "kind", .title = "KIND", .as = COLUMN_MADE, .make = edge_kind},
     {.name = "to", .title = "TO", .field = "to"},
+    {.name = "on_loss", .title = "ON_LOSS", .wide = true, .field = "on_loss"},
     {.name = "held", .field = "held"},
     {.name = "missing", .field = "missing"},
     {.title = "STATE", .as = COLUMN_MADE, .make = edge_state},
+    {.name = "why", .title = "WHY", .wide = true, .field = "why"},
 };
 static COLUMNS(edge, edge_info);
 

@@ -15,6 +15,7 @@ static const struct {
     {"restarting", YELLOW}, {"starting", YELLOW}, {"stopping", YELLOW}, {"warning", YELLOW},
     {"waits", YELLOW},      {"dead", RED},        {"failed", RED},      {"unhealthy", RED},
     {"refused", RED},       {"bad", RED},         {"critical", RED},    {"firing", RED},
+    {"degraded", YELLOW},   {"down", RED},
 };
 
 const char *tone_of(const char *title, struct bytes cell)

@@ -255,7 +255,8 @@ def reads_are_what_kith_prints(cluster):
     first = peer.ask("instances")[0]
     command = peer.ask("commands")[0]["id"]
     for path, verb in (("/info", ["info"]), ("/instances", ["instances"]), ("/instances?service=web&all", ["instances", "web", "--all"]),
-                       ("/instances/" + first["id"], None), ("/graph", ["graph"]),
+                       ("/instances/" + first["id"], None), ("/graph", ["graph"]), ("/graph/versions", ["graph", "versions"]),
+                       ("/graph/diff?from=0", ["graph", "diff", "0"]), ("/impact/web", ["impact", "web"]), ("/health?of=web", ["health", "web"]),
                        ("/commands", ["commands"]), ("/commands/" + command, ["commands", command]),
                        ("/why/" + first["id"], ["why", first["id"]]), ("/conflicts", ["conflicts"]),
                        ("/why-not/web/h1", ["why-not", "web", "h1"]), ("/what-if", ["exposure"]),
@@ -264,6 +265,7 @@ def reads_are_what_kith_prints(cluster):
     status, _, answer = call(peer, "POST", "/what-if", "service: more\nrun: {exec: [/bin/true]}\n")
     expect("what if a file was applied", (status, any("more/0" in line for line in answer["lines"])), (200, True))
     expect("what if a wrong one was", call(peer, "POST", "/what-if", "service: 3\n")[0], 400)
+    expect("scores", [get(peer, "/health" + of)["kind"] for of in ("", "?of=h1", "?of=" + first["id"])], ["cluster", "host", "instance"])
     same("graph as DOT", lambda: get(peer, "/graph?dot"), lambda: peer.kith("graph", "--dot"))
     for name in by_name(peer.ask("services")):
         same_fields("service", lambda n=name: by_name(get(peer, "/services"))[n], lambda n=name: by_name(peer.ask("services"))[n])

@@ -82,6 +82,15 @@ static bool same_secrets(const struct service_spec *a, const struct service_spec
     return same;
 }
 
+static bool same_check(const struct check_spec *a, const struct check_spec *b)
+{
+    if (!a || !b)
+        return a == b;
+    return a->kind == b->kind && bytes_equal(a->path, b->path) && bytes_equal(a->port, b->port) &&
+           same_texts(a->argv, a->argv_n, b->argv, b->argv_n) && a->every_ms == b->every_ms &&
+           a->timeout_ms == b->timeout_ms && a->fail == b->fail && a->pass == b->pass;
+}
+
 bool spec_same_process(const struct service_spec *a, const struct service_spec *b)
 {
     return same_texts(a->argv, a->argv_n, b->argv, b->argv_n) &&
@@ -90,6 +99,7 @@ bool spec_same_process(const struct service_spec *a, const struct service_spec *
            same_devices(&a->resources, &b->resources) &&
            same_texts(a->before_stop.argv, a->before_stop.argv_n, b->before_stop.argv,
                       b->before_stop.argv_n) &&
+           same_check(a->startup, b->startup) && /* only a start can try it */
            same_container(&a->container, &b->container) && same_files(a, b) && same_secrets(a, b) &&
            bytes_equal(a->artifact.sha256, b->artifact.sha256) &&
            (a->partition == PARTITION_QUORUM) == (b->partition == PARTITION_QUORUM);
@@ -97,11 +107,7 @@ bool spec_same_process(const struct service_spec *a, const struct service_spec *
 
 bool spec_same_check(const struct service_spec *of, const struct service_spec *with)
 {
-    const struct check_spec *a = &of->check, *b = &with->check;
-
-    return a->kind == b->kind && bytes_equal(a->path, b->path) && bytes_equal(a->port, b->port) &&
-           same_texts(a->argv, a->argv_n, b->argv, b->argv_n) && a->every_ms == b->every_ms &&
-           a->timeout_ms == b->timeout_ms && a->fail == b->fail && a->pass == b->pass;
+    return same_check(&of->check, &with->check) && same_check(of->liveness, with->liveness);
 }
 
 static bool is_alike(const struct state *state, const struct ulid *service, const struct ulid *one,

@@ -246,6 +246,13 @@ static bool works(const struct catalog *c, const struct service *s)
     return spec && spec->on_exit != ON_EXIT_RESTART && spec->check.kind == CHECK_KIND_NONE;
 }
 
+bool service_can_be_lost(const struct catalog *c, const struct service *s)
+{
+    bool sleeps = s->scaled && service_active(c, s) && !service_wanted(c, s);
+
+    return !s->job && !sleeps && !works(c, s) && !service_finished(s, /* well= */ true);
+}
+
 bool service_succeeded(const struct service *s)
 {
     const struct instance *i;

@@ -67,6 +67,9 @@ uint32_t service_running(const struct catalog *c, const struct service *s);
 bool service_ready(const struct catalog *c, const struct service *s, kith_time now_us,
                    kith_time *ret_at_us);
 
+/* It has to serve for those that need it: it is no work that is done once, and does not sleep until it is called. */
+bool service_can_be_lost(const struct catalog *c, const struct service *s);
+
 /* `from` needs `to`, and that edge is not held out. */
 bool service_needs(const struct catalog *c, const struct service *from, const struct service *to);
 

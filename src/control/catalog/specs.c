@@ -86,16 +86,25 @@ static bool hook_uses(const struct hook_spec *hook, const char *variable, struct
     return uses;
 }
 
+static bool check_uses(const struct check_spec *check, const char *variable, struct bytes arg)
+{
+    bool uses = check && text_uses(check->path, variable, arg);
+
+    for (uint32_t k = 0; check && !uses && k < check->argv_n; k++)
+        uses = text_uses(check->argv[k], variable, arg);
+    return uses;
+}
+
 bool spec_uses_of(const struct service_spec *spec, const char *variable, struct bytes arg)
 {
-    bool uses = text_uses(spec->check.path, variable, arg);
+    bool uses = check_uses(&spec->check, variable, arg) ||
+                check_uses(spec->startup, variable, arg) ||
+                check_uses(spec->liveness, variable, arg);
 
     for (uint32_t k = 0; !uses && k < spec->argv_n; k++)
         uses = text_uses(spec->argv[k], variable, arg);
     for (uint32_t k = 0; !uses && k < spec->env_n; k++)
         uses = text_uses(spec->env[k].value, variable, arg);
-    for (uint32_t k = 0; !uses && k < spec->check.argv_n; k++)
-        uses = text_uses(spec->check.argv[k], variable, arg);
     for (uint32_t k = 0; !uses && k < spec->container.hosts_n; k++)
         uses = text_uses(spec->container.hosts[k].value, variable, arg);
     for (uint32_t k = 0; !uses && k < spec->files_n; k++)

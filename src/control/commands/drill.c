@@ -94,6 +94,17 @@ static void write_files(const struct troupe *of, struct service_spec *spec)
     spec->files = files;
 }
 
+static const struct check_spec *write_check(const struct troupe *of, const struct check_spec *from)
+{
+    if (!from)
+        return NULL;
+    struct check_spec *check = arena_alloc(of->mem, sizeof(*check));
+
+    *check = *from;
+    reword_all(of, &check->argv, check->argv_n);
+    return check;
+}
+
 static struct service_spec write_spec(const struct troupe *of, const struct service_spec *from,
                                       uint32_t count)
 {
@@ -108,6 +119,8 @@ static struct service_spec write_spec(const struct troupe *of, const struct serv
         spec.mesh.fallback = NAME(spec.mesh.fallback, of->mem);
     reword_all(of, &spec.argv, spec.argv_n);
     reword_all(of, &spec.check.argv, spec.check.argv_n);
+    spec.startup = write_check(of, spec.startup);
+    spec.liveness = write_check(of, spec.liveness);
     reword_all(of, &spec.before_start.argv, spec.before_start.argv_n);
     reword_all(of, &spec.before_stop.argv, spec.before_stop.argv_n);
     write_env(of, &spec);

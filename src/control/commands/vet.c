@@ -92,14 +92,12 @@ static bool vet_variables(const struct service_spec *spec, struct bytes text, st
 
 static bool vet_all_variables(const struct service_spec *spec, struct vet_error *err)
 {
-    bool ok = vet_variables(spec, spec->check.path, err);
+    bool ok = true;
 
     for (uint32_t k = 0; ok && k < spec->argv_n; k++)
         ok = vet_variables(spec, spec->argv[k], err);
     for (uint32_t k = 0; ok && k < spec->env_n; k++)
         ok = vet_variables(spec, spec->env[k].value, err);
-    for (uint32_t k = 0; ok && k < spec->check.argv_n; k++)
-        ok = vet_variables(spec, spec->check.argv[k], err);
     for (uint32_t k = 0; ok && k < spec->before_start.argv_n; k++)
         ok = vet_variables(spec, spec->before_start.argv[k], err);
     for (uint32_t k = 0; ok && k < spec->before_stop.argv_n; k++)
@@ -151,17 +149,24 @@ static bool vet_artifact(const struct service_spec *spec, struct vet_error *err)
     return true;
 }
 
-static bool vet_check(const struct service_spec *spec, struct vet_error *err)
+static bool vet_check(const struct service_spec *spec, const struct check_spec *check,
+                      struct vet_error *err)
 {
-    const struct check_spec *check = &spec->check;
-
+    if (!check)
+        return true;
+    if (check->kind == CHECK_KIND_NONE && check != &spec->check)
+        return bad(err, spec->name, "its startup or liveness check is of no kind");
     if (check->kind == CHECK_KIND_EXEC && !check->argv_n)
         return bad(err, spec->name, "its check has nothing to execute");
     if ((check->kind == CHECK_KIND_HTTP || check->kind == CHECK_KIND_TCP) &&
         !(check->port.len ? has_port(spec, check->port) : spec->ports_n))
         return bad(err, spec->name, "its check wants port " BYTES_FMT ", which it does not have",
                    BYTES_ARG(check->port));
-    return true;
+    bool ok = vet_variables(spec, check->path, err);
+
+    for (uint32_t k = 0; ok && k < check->argv_n; k++)
+        ok = vet_variables(spec, check->argv[k], err);
+    return ok;
 }
 
 static bool vet_ports(const struct service_spec *spec, struct vet_error *err)
@@ -228,8 +233,9 @@ static bool vet_spec(const struct service_spec *spec, struct vet_error *err)
         return bad(err, spec->name, "it needs itself");
     if (spec->stop.signal > SIGNAL_MAX)
         return bad(err, spec->name, "there is no signal %u", spec->stop.signal);
-    return vet_ports(spec, err) && vet_check(spec, err) && vet_files(spec, err) &&
-           vet_artifact(spec, err) && vet_all_variables(spec, err);
+    return vet_ports(spec, err) && vet_check(spec, &spec->check, err) &&
+           vet_check(spec, spec->startup, err) && vet_check(spec, spec->liveness, err) &&
+           vet_files(spec, err) && vet_artifact(spec, err) && vet_all_variables(spec, err);
 }
 
 static const struct ulid *find_id(const struct catalog *c, const struct apply *request,
@@ -369,6 +375,8 @@ static const char *unknown_to_members(const struct catalog *c, const struct serv
         {spec->bus.uses || spec_uses(spec, "messages"), FEATURE_BUS, "do not know messages"},
         {spec->secrets_n, FEATURE_SECRETS, "do not know secrets"},
         {spec_uses(spec, "token"), FEATURE_ROLES, "do not know ${token}"},
+        {spec->startup || spec->liveness || spec->on_loss_n, FEATURE_HEALTH,
+         "do not know startup, liveness, and policies in needs"},
         {spec->priority, FEATURE_PRIORITY, "do not know priority"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
          "do not know the strategies cheap and adaptive"},

@@ -2,8 +2,8 @@
 
 #include "control/host/exits.h"
 
-#include "control/catalog/progress.h"
 #include "control/catalog/versions.h"
+#include "control/host/checking.h"
 #include "control/host/launch.h"
 #include "control/host/lifecycle.h"
 #include "control/host/local.h"
@@ -41,12 +41,8 @@ static void go_on(struct locals *locals, struct context *c, struct turn *t, stru
     local_set_ports(i, found->ports, found->ports_n);
     for (uint32_t k = 0; k < i->ports_n; k++)
         (void)ports_hold(&locals->ports, i->ports[k].port, &i->id, t->now_us);
-    health_begin(&i->health, t->now_us);
-    i->health.healthy = i->state == INSTANCE_STATE_RUNNING;
-    if (i->state != INSTANCE_STATE_RUNNING && i->state != INSTANCE_STATE_UNHEALTHY)
-        i->state = i->spec->check.kind == CHECK_KIND_NONE ? INSTANCE_STATE_RUNNING
-                                                          : INSTANCE_STATE_STARTING;
-    i->lasts_us = t->now_us + min_up_us(i->spec);
+    local_set_waits(i, says->waits, says->waits_n);
+    checking_resume(i, t->now_us);
     rebind_take_up(c, t, i, says);
     launch_resolve(c, i);
     if (found->told) {

@@ -1,5 +1,6 @@
 #include "control/host/exits.h"
 
+#include "control/host/checking.h"
 #include "control/host/lifecycle.h"
 #include "control/host/local.h"
 
@@ -67,7 +68,7 @@ void exits_cut_short(struct locals *locals, struct context *c, struct turn *t, s
 {
     struct buf how = {0};
 
-    buf_str(&how, i->run_ms ? "took too long: " : "was not healthy for too long: ");
+    buf_printf(&how, "%s: ", i->ill);
     exits_print(&how, i);
     if (i->run_ms && i->exit_status == 0)
         i->exit_status = -SIGNAL_TERM; /* it went when it was told to: that is no success */
@@ -85,14 +86,26 @@ static void cut_short(struct context *c, struct turn *t, struct local *i, const 
 
     buf_printf(&why, "ends: it %s %lld ms", what, (long long)(most_us / KITH_MS));
     lifecycle_stop(c, t, i, /* again= */ true, buf_cstr(&why));
-    i->ill = true;
+    i->ill = i->run_ms ? "took too long" : "was not healthy for too long";
+    buf_deinit(&why);
+}
+
+void exits_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output)
+{
+    const char *what = i->starts_up ? "failed its startup check" : "failed its liveness check";
+    struct buf why = {0};
+
+    buf_printf(&why, "ends: it %s (%u in a row): " BYTES_FMT, what, i->vital.fails,
+               BYTES_ARG(output));
+    lifecycle_stop(c, t, i, /* again= */ true, buf_cstr(&why));
+    i->ill = what;
     buf_deinit(&why);
 }
 
 static bool is_ill(const struct local *i)
 {
     return i->phase == PHASE_UP && i->spec->check.kind != CHECK_KIND_NONE &&
-           i->state != INSTANCE_STATE_RUNNING;
+           i->state != INSTANCE_STATE_RUNNING && !checking_excuses(i);
 }
 
 /* One that stays ill. */

@@ -6,7 +6,8 @@
  * and runs again for a new specification, for a person's restart, or when its service was stopped and is started.
  *
  * Where `restart.unhealthy` is given, one that has not been healthy for so long is ended, and that counts as an end by
- * itself. So does the end of a job's run that took longer than its `timeout`, and it has failed then.
+ * itself. So does a failed startup or liveness check, and the end of a job's run that took longer than its `timeout`,
+ * and it has failed then.
  */
 #include "control/common/context.h"
 
@@ -23,7 +24,9 @@ void exits_ended(struct locals *locals, struct context *c, struct turn *t, struc
 void exits_again(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                  const char *how);
 
-/* It has ended because exits_time() wanted it to. */
+/* PHASE_UP: its startup or liveness check has failed often enough, with this output: it is ended. */
+void exits_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output);
+/* It has ended because that, or exits_time(), wanted it to. */
 void exits_cut_short(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
 /* Ends it if it has been ill for too long, or is a run of a job that takes too long. Returns when that would be, or

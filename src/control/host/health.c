@@ -1,13 +1,15 @@
 #include "control/host/health.h"
 
+#include "base/rng.h"
+
 void health_begin(struct health *h, kith_time now_us)
 {
-    *h = (struct health){.number = h->number, .began = true, .next_us = now_us};
+    *h = (struct health){.number = h->number, .salt = h->salt, .began = true, .next_us = now_us};
 }
 
 void health_end(struct health *h)
 {
-    *h = (struct health){.number = h->number};
+    *h = (struct health){.number = h->number, .salt = h->salt};
 }
 
 void health_soon(struct health *h, kith_time now_us)
@@ -46,6 +48,16 @@ static uint32_t threshold(uint32_t n)
     return n ? n : 1;
 }
 
+static kith_time jitter(const struct health *h, kith_time every_us)
+{
+    struct rng rng;
+
+    if (!h->salt)
+        return 0;
+    rng_seed(&rng, h->salt + h->number);
+    return rng_between(&rng, -every_us / 10, every_us / 10);
+}
+
 bool health_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
                    bool starting, kith_time now_us)
 {
@@ -63,6 +75,8 @@ bool health_result(struct health *h, const struct check_spec *check, uint64_t nu
         h->healthy = false;
     if (starting && !h->healthy)
         every_us = kith_time_min(every_us, HEALTH_QUICK);
+    else
+        every_us += jitter(h, every_us);
     h->next_us = now_us + every_us;
     return h->healthy != was;
 }

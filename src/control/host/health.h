@@ -3,7 +3,10 @@
 /*
  * When to check an instance, and what the results mean: healthy after `pass` successes in a row,
  * unhealthy after `fail` failures in a row. Until it is healthy for the first time checks run quickly,
- * so that others do not wait longer for it than it takes. Pure; host.h has the checks run.
+ * so that others do not wait longer for it than it takes. Pure; checking.h has the checks run.
+ *
+ * Each interval is up to a tenth shorter or longer than `every`, so that instances that started together do not go on
+ * being checked together. That is drawn from `salt` and the check's number, and takes nothing from the peer's stream.
  *
  * One check at a time: its number is repeated in the answer, any other answer is a stale one.
  */
@@ -17,6 +20,7 @@
 
 struct health {      /* zeroed: no process */
     uint64_t number; /* of the last check asked for */
+    uint64_t salt;   /* its owner's, and kept; 0: no jitter */
     bool asked;      /* and it is not answered */
     bool healthy;    /* by the checks so far */
     bool began;

@@ -8,6 +8,7 @@
 #include "control/host/fetching.h"
 #include "control/host/folders.h"
 #include "control/host/handing.h"
+#include "control/host/host_needs.h"
 #include "control/host/host_order.h"
 #include "control/host/lease.h"
 #include "control/host/lifecycle.h"
@@ -166,28 +167,6 @@ static void take_up_all(struct locals *locals, struct context *c, struct turn *t
     }
 }
 
-static void print_names(struct buf *out, const struct bytes *names, uint32_t n)
-{
-    for (uint32_t k = 0; k < n; k++)
-        buf_printf(out, "%s" BYTES_FMT, k ? ", " : "", BYTES_ARG(names[k]));
-}
-
-/* True: everything it needs is there. Else the row says what it waits for. */
-static bool needs_are_there(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
-{
-    struct buf names = {0};
-
-    arena_reset(&i->waits_mem);
-    i->waits_n = host_order_waits(c, i->spec, t->now_us, &i->waits_mem, &i->waits, at_us);
-    if (i->waits_n) {
-        print_names(&names, i->waits, i->waits_n);
-        local_say(i, "waits for %s", buf_cstr(&names));
-        local_write(c, t, i);
-    }
-    buf_deinit(&names);
-    return i->waits_n == 0;
-}
-
 /* It waits after an end by itself; what the service is to run now is something else, or a person asked for a
  * restart. */
 static void forget_wait(const struct context *c, const struct turn *t, struct local *i)
@@ -219,7 +198,7 @@ static void try_start(struct place *place, struct locals *locals, struct context
         local_take_version(t, i, &before);
         i->proven = true;
     }
-    if (!i->spec || !needs_are_there(c, t, i, at_us) || mesh_use_awaits(c, t, i, at_us))
+    if (!i->spec || !host_needs_are_there(c, t, i, at_us) || mesh_use_awaits(c, t, i, at_us))
         return;
     if (unsealing_awaits(c, t, i) || refuse_beside(locals, c, t, i))
         return;
@@ -294,6 +273,8 @@ static void run_up(struct context *c, struct turn *t, struct local *i, kith_time
 {
     const char *why = "";
 
+    if (!host_needs_follow(c, t, i, at_us))
+        return;
     switch (rolling_turn(c, t, i, &why, at_us)) {
     case ROLLING_RENEW:
         renew(c, t, i, true);

@@ -1,9 +1,9 @@
 #include "control/host/lifecycle.h"
 
 #include "base/plant.h"
-#include "control/catalog/progress.h"
 #include "control/catalog/stopping.h"
 #include "control/host/admission.h"
+#include "control/host/checking.h"
 #include "control/host/draining.h"
 #include "control/host/exits.h"
 #include "control/host/fetching.h"
@@ -14,7 +14,6 @@
 #include "control/host/rendering.h"
 #include "control/host/rolling.h"
 #include "control/host/unsealing.h"
-#include "state/hash.h"
 
 #define SIGNAL_KILL 9
 
@@ -208,69 +207,9 @@ void lifecycle_started(struct locals *locals, struct context *c, struct turn *t,
     i->phase = PHASE_UP;
     i->pid = e->pid;
     i->started_ms = e->started_ms;
-    health_begin(&i->health, t->now_us);
-    i->said_us = t->now_us;
-    if (i->spec->check.kind == CHECK_KIND_NONE) {
-        i->state = INSTANCE_STATE_RUNNING;
-        i->lasts_us = t->now_us + min_up_us(i->spec);
-        say_up(i, "runs");
-    } else {
-        say_up(i, "started, waits for its first checks");
-    }
+    checking_begin(i, t->now_us);
+    say_up(i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
     local_write(c, t, i);
-}
-
-/* Why it does not get healthy. Others are notified of it once that has lasted, and when it is another reason. */
-static void say_failing(struct context *c, struct turn *t, struct local *i, struct bytes why)
-{
-    local_say(i, "not healthy yet: " BYTES_FMT, BYTES_ARG(why));
-    uint64_t hash = hash64(buf_bytes(&i->reason));
-
-    if ((i->fails && hash == i->said) ||
-        t->now_us < i->said_us + (i->fails ? LIFECYCLE_SAY_AGAIN : LIFECYCLE_SAY_FIRST))
-        return;
-    i->said = hash;
-    i->said_us = t->now_us;
-    i->fails = i->health.fails;
-    local_write(c, t, i);
-}
-
-static void count_check(struct context *c, struct local *i, const struct event_checked *e)
-{
-    if (e->ok)
-        c->counts.checks_passed++;
-    else
-        c->counts.checks_failed++;
-    i->figures.checks++;
-    i->figures.passed += e->ok;
-    i->figures.took_us += e->took_us > 0 ? (uint64_t)e->took_us : 0;
-}
-
-bool lifecycle_checked(struct context *c, struct turn *t, struct local *i,
-                       const struct event_checked *e)
-{
-    bool starting = i->state == INSTANCE_STATE_STARTING;
-
-    if (i->phase != PHASE_UP)
-        return false;
-    count_check(c, i, e);
-    if (health_result(&i->health, &i->spec->check, e->number, e->ok, starting, t->now_us)) {
-        i->state = i->health.healthy ? INSTANCE_STATE_RUNNING : INSTANCE_STATE_UNHEALTHY;
-        i->lasted = i->lasted || i->health.healthy;
-        local_say(i, "%s: " BYTES_FMT, i->health.healthy ? "healthy" : "unhealthy",
-                  BYTES_ARG(e->text));
-        local_write(c, t, i);
-        return true;
-    }
-    if (starting && !e->ok) {
-        say_failing(c, t, i, e->text);
-        return true;
-    }
-    if (i->lasted || !i->health.healthy || i->health.passes < i->spec->check.pass)
-        return false;
-    i->lasted = true; /* by another check than before, too */
-    local_write(c, t, i);
-    return true;
 }
 
 void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
@@ -283,7 +222,7 @@ void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, 
         return;
     i->exit_status = e->exit_status;
     i->ran_out = e->ran_out;
-    health_end(&i->health);
+    checking_end(i);
     local_intend_no_more(t, i);
     exits_print(&how, i);
     if (was != PHASE_ENDING && e->lapsed) {
@@ -334,8 +273,7 @@ static void go_on(struct context *c, struct turn *t, struct local *i, const char
     i->state = INSTANCE_STATE_RUNNING; /* else it would have been told at once */
     i->again = i->leaves = false;
     i->tell_us = 0;
-    health_begin(&i->health, t->now_us);
-    i->health.healthy = true;
+    checking_resume(i, t->now_us);
     local_say(i, "goes on: %s", why);
     local_write(c, t, i);
 }
@@ -349,7 +287,7 @@ void lifecycle_keep(struct context *c, struct turn *t, struct local *i)
 /* False: it is to end all the same. */
 static bool is_kept(struct context *c, struct turn *t, struct local *i)
 {
-    const char *why = i->again && !i->ill ? rolling_is_off(c, t, i) : NULL;
+    const char *why = i->again && !i->ill && !i->waits_n ? rolling_is_off(c, t, i) : NULL;
 
     if (why)
         go_on(c, t, i, why);
@@ -364,12 +302,13 @@ void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool aga
     i->phase = PHASE_ENDING;
     i->state = INSTANCE_STATE_STOPPING;
     i->again = again;
-    i->ill = i->leaves = false;
+    i->ill = NULL;
+    i->leaves = false;
     i->ends_as = 0;
     i->killed = false;
     i->tell_us = t->now_us + after_us;
     i->kill_us = i->tell_us + (stop.grace_ms + hook_ms(i)) * KITH_MS;
-    health_end(&i->health);
+    checking_end(i);
     local_say(i, "%s", why);
     local_write(c, t, i);
     if (!after_us)
@@ -388,52 +327,9 @@ void lifecycle_await_end(struct context *c, struct turn *t, struct local *i)
     i->state = INSTANCE_STATE_STOPPING;
     i->ends_as = 0;
     i->kill_us = t->now_us + stopping_policy(i->spec).grace_ms * KITH_MS;
-    health_end(&i->health);
+    checking_end(i);
     local_say(i, "was told to end before its daemon was restarted");
     local_write(c, t, i);
-}
-
-static uint16_t check_port(const struct local *i)
-{
-    const struct bound_port *p = launch_port(i, i->spec->check.port);
-
-    if (p)
-        return p->port;
-    return i->ports_n ? i->ports[0].port : 0;
-}
-
-static void check(struct context *c, struct turn *t, struct local *i, uint64_t number)
-{
-    const struct check_spec *spec = &i->spec->check;
-    struct arena mem = {0};
-    struct values v = {.catalog = &c->catalog,
-                       .mesh = c->mesh,
-                       .service = i->spec->name,
-                       .addr = rebind_given(c, i),
-                       .ports = i->ports,
-                       .ports_n = i->ports_n,
-                       .instance = i->id,
-                       .slot = i->slot};
-    struct bytes *argv = arena_array(&mem, spec->argv_n, sizeof(*argv));
-
-    for (uint32_t k = 0; k < spec->argv_n; k++)
-        argv[k] = values_resolve(&v, spec->argv[k], &mem);
-    effects_add(t->out, &(struct effect){
-                            .kind = EFFECT_CHECK,
-                            .check = {.instance = i->id,
-                                      .number = number,
-                                      .kind = spec->kind,
-                                      .addr = rebind_here(c, i),
-                                      .port = check_port(i),
-                                      .path = values_resolve(&v, spec->path, &mem),
-                                      .argv = argv,
-                                      .argv_n = spec->argv_n,
-                                      .env = i->run.env,
-                                      .env_n = i->run.env_n,
-                                      .user = i->spec->user,
-                                      .timeout_ms = health_timeout_ms(spec)},
-                        });
-    arena_deinit(&mem);
 }
 
 /* Its grace is over. Said once, however often it has to be told. */
@@ -453,45 +349,23 @@ static void kill_it(struct context *c, struct turn *t, struct local *i)
                BYTES_ARG(i->spec->name), BYTES_ARG(buf_bytes(&i->reason)));
 }
 
-/* Nothing but time will tell whether it came up well. */
-static bool is_young(const struct local *i)
-{
-    return i->phase == PHASE_UP && i->spec->check.kind == CHECK_KIND_NONE && !i->lasted;
-}
-
 void lifecycle_time(struct context *c, struct turn *t, struct local *i)
 {
     if (i->phase == PHASE_ENDING && i->tell_us && t->now_us >= i->tell_us && !is_kept(c, t, i))
         tell_end(t, i);
     if (i->phase == PHASE_ENDING && t->now_us >= i->kill_us)
         kill_it(c, t, i);
-    if (i->phase == PHASE_UP && i->spec->check.kind != CHECK_KIND_NONE) {
-        uint64_t number = health_ask(&i->health, &i->spec->check, t->now_us);
-
-        if (number)
-            check(c, t, i, number);
-    }
-    if (is_young(i) && t->now_us >= i->lasts_us) {
-        i->lasted = true;
-        local_write(c, t, i);
-    }
-}
-
-uint64_t lifecycle_check_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared)
-{
-    uint64_t before = i->health.number;
-
-    health_soon(&i->health, t->now_us);
-    lifecycle_time(c, t, i);
-    *ret_shared = i->health.number == before;
-    return i->health.number;
+    if (i->phase == PHASE_UP)
+        checking_time(c, t, i);
+    if (i->state == INSTANCE_STATE_STOPPED) /* nobody misses what is not to run */
+        uptime_deinit(&i->uptime);
+    else
+        uptime_note(&i->uptime, i->state == INSTANCE_STATE_RUNNING, t->now_us);
 }
 
 kith_time lifecycle_deadline(const struct local *i)
 {
     if (i->phase == PHASE_ENDING)
         return i->tell_us ? i->tell_us : i->kill_us;
-    if (i->phase == PHASE_UP && i->spec->check.kind != CHECK_KIND_NONE)
-        return health_deadline(&i->health);
-    return is_young(i) ? i->lasts_us : KITH_NEVER;
+    return i->phase == PHASE_UP ? checking_deadline(i) : KITH_NEVER;
 }

@@ -18,9 +18,6 @@ struct locals;
 
 /* A told process that ignores SIGKILL is told again. */
 #define LIFECYCLE_KILL_AGAIN (5 * KITH_SEC)
-/* Others are told why one does not get healthy when that has lasted so long, and of other reasons after so long. */
-#define LIFECYCLE_SAY_FIRST (1 * KITH_SEC)
-#define LIFECYCLE_SAY_AGAIN (5 * KITH_SEC)
 
 /* PHASE_IDLE, all it needs is there: gives it ports and starts it. */
 void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i);
@@ -28,9 +25,6 @@ void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t,
                        const struct event_claimed *e);
 void lifecycle_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                        const struct event_started *e);
-/* False: nothing is to be decided because of it; only the time of the next check is another one. */
-bool lifecycle_checked(struct context *c, struct turn *t, struct local *i,
-                       const struct event_checked *e);
 void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                       const struct event_exited *e);
 
@@ -48,11 +42,8 @@ void lifecycle_await_end(struct context *c, struct turn *t, struct local *i);
 /* PHASE_IDLE: it is not to be started; `state` is what it ends as. */
 void lifecycle_rest(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                     enum instance_state state);
-/* Does what is due: a check, a kill. */
+/* Does what is due: a check (checking.h), a kill. */
 void lifecycle_time(struct context *c, struct turn *t, struct local *i);
-/* PHASE_UP, with a check: runs it now, unless one is under way, which *ret_shared tells. Returns its number
- * (health.h). */
-uint64_t lifecycle_check_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared);
 kith_time lifecycle_deadline(const struct local *i);
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal);
 void lifecycle_clean(struct turn *t,

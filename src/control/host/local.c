@@ -42,6 +42,8 @@ void local_free(struct locals *l, struct local *i)
     arena_deinit(&i->run_mem);
     arena_deinit(&i->waits_mem);
     buf_deinit(&i->reason);
+    check_log_deinit(&i->results);
+    uptime_deinit(&i->uptime);
     mem_free(i->former);
     mem_free(i);
 }
@@ -82,6 +84,17 @@ void local_set_ports(struct local *i, const struct bound_port *ports, uint32_t p
     i->ports_mem = mem;
     i->ports = copy;
     i->ports_n = ports_n;
+}
+
+void local_set_waits(struct local *i, const struct bytes *names, uint32_t names_n)
+{
+    arena_reset(&i->waits_mem);
+    struct bytes *copy = arena_array(&i->waits_mem, names_n, sizeof(*copy));
+
+    for (uint32_t k = 0; k < names_n; k++)
+        copy[k] = arena_bytes(&i->waits_mem, names[k]);
+    i->waits = copy;
+    i->waits_n = names_n;
 }
 
 void local_load(struct local *i, const struct instance *row, const struct state *state)
@@ -156,7 +169,7 @@ bool local_rests(const struct context *c, const struct local *i, bool runs)
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
     if (!s || s->unread || mentions_relate(&c->catalog, s) || !i->spec || i->run_ms ||
-        i->given_up || i->renews || !ulid_is_zero(&i->data) ||
+        i->given_up || i->renews || i->flap.damped || !ulid_is_zero(&i->data) ||
         i->spec->partition != PARTITION_AVAILABLE || hold_counts(i->spec) ||
         spec_uses(i->spec, "endpoint") || (i->spec->files_n && spec_uses(i->spec, "slot")))
         return false;
@@ -193,6 +206,7 @@ static void encode(struct buf *out, const struct context *c, const struct local 
         .renews = i->renews,
         .young = i->state == INSTANCE_STATE_RUNNING && !i->lasted,
         .fails = i->state == INSTANCE_STATE_STARTING ? i->fails : 0,
+        .flaps = flap_flaps(&i->flap),
         .yields = i->yield.shown,
         .impossible = i->impossible,
         .done = i->done,

@@ -4,9 +4,12 @@
  * An instance on this host, as the host itself knows it: more than its row says, which follows it.
  */
 #include "control/catalog/values.h"
+#include "control/host/check_log.h"
+#include "control/host/flap.h"
 #include "control/host/health.h"
 #include "control/host/ports.h"
 #include "control/host/restart.h"
+#include "control/host/uptime.h"
 #include "state/turn.h"
 
 struct context;
@@ -105,7 +108,7 @@ struct local {
     bool claims;                 /* a job: it waits to be granted this run (run_here.h) */
     enum instance_state ends_as; /* PHASE_ENDING, not to be started again; 0: stopped */
     bool displaces;      /* PHASE_IDLE: others are ending to make room for it (displacing.h) */
-    bool ill;            /* PHASE_ENDING: since it was not healthy for too long */
+    const char *ill;     /* PHASE_ENDING: static text, when it is cut short (exits.h); else NULL */
     struct ulid spec_id; /* of `spec` */
     const struct service_spec
         *spec; /* what its process was, or is to be, started from; in spec_mem */
@@ -133,7 +136,13 @@ struct local {
     bool ran_out;            /* of memory: it ended for that, as exit_status says */
     uint32_t restarts, ends; /* ends: those of them that nobody asked for, and the last one */
     struct buf reason;
-    struct health health;
+    struct health health; /* by its readiness check, see checking.h */
+    struct health vital;  /* by its startup check, and then by its liveness check */
+    bool starts_up;       /* its startup check has not passed yet */
+    bool lived;           /* its liveness check has passed */
+    struct flap flap;
+    struct check_log results;
+    struct uptime uptime;
     struct figures_since figures;
     struct restarts history;
     kith_time at_us;        /* when host_settle() looks at it though nothing has changed, */
@@ -195,6 +204,7 @@ const struct placement *local_named(const struct context *c, const struct local 
 /* Takes over what a row of this host said before the daemon started. */
 void local_load(struct local *i, const struct instance *row, const struct state *state);
 void local_set_ports(struct local *i, const struct bound_port *ports, uint32_t ports_n);
+void local_set_waits(struct local *i, const struct bytes *names, uint32_t names_n);
 /* The service's current specification, for the next start. False: it is not here yet. */
 bool local_take_spec(struct context *c, struct turn *t, struct local *i);
 /* Another version of it. */

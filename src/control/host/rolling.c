@@ -4,6 +4,7 @@
 #include "control/catalog/alike.h"
 #include "control/catalog/progress.h"
 #include "control/catalog/versions.h"
+#include "control/host/checking.h"
 #include "control/host/host_order.h"
 #include "control/host/local.h"
 #include "control/host/rebind.h"
@@ -16,14 +17,7 @@ static void take_spec(struct context *c, struct turn *t, struct local *i, bool o
 
     (void)local_take_spec(c, t, i);
     i->restart_stamp = stamp;
-    if (other_check) {
-        i->lasted = false;
-        health_renew(&i->health, t->now_us);
-    }
-    if (i->spec->check.kind == CHECK_KIND_NONE) {
-        i->state = INSTANCE_STATE_RUNNING;
-        i->lasted = true;
-    }
+    checking_renew(i, other_check, t->now_us);
     local_write(c, t, i);
 }
 
@@ -135,8 +129,8 @@ static enum difference follow_spec(struct context *c, struct turn *t, struct loc
     spec = service_spec(&c->catalog, s);
     if (!spec || !spec_same_process(i->spec, spec))
         return DIFFERS;
-    if (i->state == INSTANCE_STATE_RUNNING && spec->check.kind != CHECK_KIND_NONE &&
-        !spec_same_check(i->spec, spec))
+    if (i->state == INSTANCE_STATE_RUNNING &&
+        (spec->check.kind != CHECK_KIND_NONE || spec->liveness) && !spec_same_check(i->spec, spec))
         return DIFFERS_CHECK;
     take_spec(c, t, i, /* other_check= */ false);
     return DIFFERS_NOT;

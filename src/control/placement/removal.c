@@ -1,5 +1,6 @@
 #include "control/placement/removal.h"
 
+#include "control/catalog/edge_history.h"
 #include "control/placement/place.h"
 #include "state/journal.h"
 
@@ -55,6 +56,7 @@ static void remove_all(struct context *c, struct turn *t, struct service *s)
 
     journal_add(t->journal, t->wall_us / KITH_MS, "service-removed", name,
                 "nothing of it runs any more");
+    edge_history_keep(&c->catalog, t, s);
     if (has_name)
         (void)context_delete(c, t, TABLE_ID_NAME, name, /* major= */ 0);
     (void)context_delete(c, t, TABLE_ID_SERVICE, ulid_bytes(&id), /* major= */ 0);

@@ -10,7 +10,6 @@
 #include "control/placement/place.h"
 #include "control/requests/explain.h"
 #include "control/requests/mesh_told.h"
-#include "graph/graph_query.h"
 #include "state/journal.h"
 #include "state/loads.h"
 #include "wire/frame.h"
@@ -385,85 +384,6 @@ void answer_endpoints(struct endpoint_set *ep, struct context *c, struct turn *t
         endpoints_encode(&out, &answer);
         reply_send(t, in, WIRE_ENDPOINTS, &out);
     }
-    buf_deinit(&out);
-    arena_deinit(&mem);
-}
-
-/* -- graph -- */
-
-static uint32_t layer_of(const struct graph_layers *layers, const struct ulid *id)
-{
-    for (size_t k = 0; k < layers->count; k++) {
-        for (size_t j = 0; j < layers->layers[k].count; j++) {
-            if (ulid_equal(&layers->layers[k].ids[j], id))
-                return (uint32_t)k;
-        }
-    }
-    return 0;
-}
-
-static uint32_t add_edges(const struct context *c, const struct service *s, bool wants,
-                          struct edge_info *edges)
-{
-    const struct service_spec *spec = service_spec(&c->catalog, s);
-    const struct bytes *names = wants ? spec->wants : spec->needs;
-    uint32_t n = wants ? spec->wants_n : spec->needs_n;
-
-    for (uint32_t k = 0; k < n; k++) {
-        const struct service *to = catalog_find(&c->catalog, names[k]);
-
-        edges[k] = (struct edge_info){
-            .from = s->row.name,
-            .to = names[k],
-            .wants = wants,
-            .missing = !to,
-            .held =
-                !wants && to && graph_edge_state(c->catalog.graph, &s->id, &to->id) == GRAPH_HELD,
-        };
-    }
-    return n;
-}
-
-void answer_graph(struct context *c, struct turn *t, const struct incoming *in)
-{
-    struct arena mem = {0};
-    struct graph_layers layers = graph_layers(c->catalog.graph, &mem);
-    struct service_graph answer = {0};
-    struct node_info *nodes;
-    struct edge_info *edges;
-    const struct content *n;
-    struct buf out = {0};
-    size_t nodes_max = 0, edges_max = 0;
-
-    NAMES_FOREACH(n, &c->catalog)
-    {
-        const struct service *s = catalog_find(&c->catalog, content_key(n));
-        const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
-
-        nodes_max++;
-        edges_max += spec ? spec->needs_n + spec->wants_n : 0;
-    }
-    nodes = arena_array(&mem, nodes_max, sizeof(*nodes));
-    edges = arena_array(&mem, edges_max, sizeof(*edges));
-    answer.nodes = nodes;
-    answer.edges = edges;
-    NAMES_FOREACH(n, &c->catalog)
-    {
-        const struct service *s = catalog_find(&c->catalog, content_key(n));
-
-        if (!s || !service_has_spec(s))
-            continue;
-        nodes[answer.nodes_n++] = (struct node_info){
-            .name = s->row.name,
-            .layer = layer_of(&layers, &s->id),
-            .healthy = service_healthy(&c->catalog, s),
-            .count = service_wanted(&c->catalog, s),
-        };
-        answer.edges_n += add_edges(c, s, /* wants= */ false, edges + answer.edges_n);
-        answer.edges_n += add_edges(c, s, /* wants= */ true, edges + answer.edges_n);
-    }
-    service_graph_encode(&out, &answer);
-    reply_send(t, in, WIRE_SERVICE_GRAPH, &out);
     buf_deinit(&out);
     arena_deinit(&mem);
 }

@@ -16,7 +16,6 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
 void answer_instances(struct context *c, struct turn *t, const struct incoming *in);
 void answer_endpoints(struct endpoint_set *ep, struct context *c, struct turn *t,
                       const struct incoming *in);
-void answer_graph(struct context *c, struct turn *t, const struct incoming *in);
 void answer_events(struct turn *t, const struct incoming *in);
 
 #endif

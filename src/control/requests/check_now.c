@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "control/control_internal.h"
 #include "control/endpoints/registrar.h"
-#include "control/host/lifecycle.h"
+#include "control/host/checking.h"
 #include "control/requests/find_instance.h"
 #include "wire/text.h"
 
@@ -138,8 +138,10 @@ static void check_here(struct locals *locals, struct context *c, struct turn *t,
         problem(a, k, FAIL_CODE_REJECTED,
                 BYTES_FMT " has no check: it is healthy while its process runs",
                 BYTES_ARG(i->spec->name));
+    else if (i->starts_up)
+        problem(a, k, FAIL_CODE_REJECTED, "it has not passed its startup check yet");
     else
-        a->targets[k].number = lifecycle_check_now(c, t, i, &result->shared);
+        a->targets[k].number = checking_now(c, t, i, &result->shared);
 }
 
 /* How long its host may take: its check, the loss of that, and the way there and back. */

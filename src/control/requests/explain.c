@@ -1,5 +1,6 @@
 #include "control/requests/explain.h"
 
+#include "control/catalog/edges.h"
 #include "control/catalog/realm_rows.h"
 #include "control/commands/draft.h"
 #include "control/common/reply.h"
@@ -172,6 +173,16 @@ static void why_instance(struct lines *l, const struct context *c, const struct 
         lines_add(l, "nothing places it any more");
 }
 
+static void why_held(struct lines *l, const struct catalog *c, const struct service *s,
+                     const struct service *need)
+{
+    struct buf why = {0};
+
+    edges_tell_held(&why, c, s, need);
+    lines_add(l, "needs " BYTES_FMT ": held out, %s", BYTES_ARG(need->row.name), buf_cstr(&why));
+    buf_deinit(&why);
+}
+
 static void why_needs(struct lines *l, const struct context *c, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -182,8 +193,7 @@ static void why_needs(struct lines *l, const struct context *c, const struct ser
         if (!need)
             lines_add(l, "needs " BYTES_FMT ", which is not there", BYTES_ARG(spec->needs[k]));
         else if (graph_edge_state(c->catalog.graph, &s->id, &need->id) == GRAPH_HELD)
-            lines_add(l, "needs " BYTES_FMT ": held out, it would close a circle",
-                      BYTES_ARG(need->row.name));
+            why_held(l, &c->catalog, s, need);
         else if (need->job)
             lines_add(l, "needs a run of " BYTES_FMT " that ends well: %s",
                       BYTES_ARG(need->row.name),

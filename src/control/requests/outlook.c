@@ -3,6 +3,7 @@
 #include "control/commands/vet.h"
 #include "control/common/reply.h"
 #include "control/placement/hold.h"
+#include "control/placement/impact.h"
 #include "control/placement/place.h"
 #include "control/placement/what_if.h"
 #include "control/placement/what_if_apply.h"
@@ -302,21 +303,71 @@ static void say_votes(struct lines *l, const struct context *c, const struct wha
     buf_deinit(&names);
 }
 
+/* What that does to the services that use them. */
+static void say_impact(struct lines *l, struct impact *all, const struct what_if *w, bool meanwhile)
+{
+    struct arena mem = {0};
+    struct impact_list hit = impact_of_hosts(all, w, meanwhile, &mem);
+
+    for (uint32_t k = 0; k < hit.services_n; k++) {
+        const struct impact_info *one = &hit.services[k];
+
+        if (one->through.len)
+            lines_add(l, "%s" BYTES_FMT " %s%s: " BYTES_FMT, meanwhile ? "until then " : "",
+                      BYTES_ARG(one->service), one->effect == IMPACT_EFFECT_DOWN ? "is " : "",
+                      impact_effect_name(one->effect), BYTES_ARG(one->why));
+    }
+    arena_deinit(&mem);
+}
+
+/* The same in one line, so that there is room for all hosts. */
+static void count_impact(struct lines *l, struct impact *all, const struct what_if *w,
+                         struct bytes host)
+{
+    struct arena mem = {0};
+    struct impact_list hit = impact_of_hosts(all, w, /* meanwhile= */ false, &mem);
+    uint32_t stop = 0, degrade = 0;
+
+    for (uint32_t k = 0; k < hit.services_n; k++) {
+        if (hit.services[k].through.len)
+            ++*(hit.services[k].effect >= IMPACT_EFFECT_WAITS ? &stop : &degrade);
+    }
+    if (stop || degrade)
+        lines_add(
+            l,
+            "of the services that depend on this, %u would serve nobody and %u degrade: `kith impact " BYTES_FMT
+            "`",
+            stop, degrade, BYTES_ARG(host));
+    arena_deinit(&mem);
+}
+
+static void say_slots(struct lines *l, const struct context *c, const struct what_if *w,
+                      bool moving)
+{
+    for (uint32_t k = 0; k < w->count; k++) {
+        if ((w->slots[k].end == WHAT_IF_MOVES) == moving)
+            say_slot(l, c, &w->slots[k]);
+    }
+}
+
 /* What would be down comes first: there may be more than an answer has room for. */
 static void say_lost(struct lines *l, const struct context *c, const struct what_if *w)
 {
+    struct impact *all = impact_new(&c->catalog, &l->mem);
+
     say_sum(l, "if this were lost", w);
     say_votes(l, c, w);
-    for (int pass = 0; pass < 2; pass++) {
-        for (uint32_t k = 0; k < w->count; k++) {
-            if ((w->slots[k].end == WHAT_IF_MOVES) == pass)
-                say_slot(l, c, &w->slots[k]);
-        }
-    }
+    say_slots(l, c, w, /* moving= */ false);
+    say_impact(l, all, w, /* meanwhile= */ false);
+    say_slots(l, c, w, /* moving= */ true);
+    if (w->ends[WHAT_IF_MOVES])
+        say_impact(l, all, w, /* meanwhile= */ true);
 }
 
 static void say_each(struct lines *l, struct place *place, struct context *c, const struct turn *t)
 {
+    struct impact *all = impact_new(&c->catalog, &l->mem);
+
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
         struct arena mem = {0};
@@ -326,10 +377,8 @@ static void say_each(struct lines *l, struct place *place, struct context *c, co
             what_if_lost(place, c, t, &m->id, 1, &w, &mem);
             say_sum(l, arena_str(&mem, node_name(&c->catalog, &m->id)), &w);
             say_votes(l, c, &w);
-            for (uint32_t k = 0; k < w.count; k++) {
-                if (w.slots[k].end != WHAT_IF_MOVES)
-                    say_slot(l, c, &w.slots[k]);
-            }
+            say_slots(l, c, &w, /* moving= */ false);
+            count_impact(l, all, &w, node_name(&c->catalog, &m->id));
         }
         arena_deinit(&mem);
     }

@@ -24,6 +24,8 @@
 #include "control/requests/data.h"
 #include "control/requests/exec.h"
 #include "control/requests/explain.h"
+#include "control/requests/graph_requests.h"
+#include "control/requests/health_request.h"
 #include "control/requests/jobs.h"
 #include "control/requests/outlook.h"
 #include "control/requests/rollout.h"
@@ -109,6 +111,8 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
             exec_ask(&c->reads, &c->context, t, &inner, /* forwarded= */ true);
         else if (request.kind == WIRE_GET_HISTORY)
             figures_get(&c->figures, &c->reads, &c->context, t, &inner, /* forwarded= */ true);
+        else if (request.kind == WIRE_GET_HEALTH)
+            health_request_answer(c, t, &inner, /* forwarded= */ true);
         else if (request.kind == WIRE_PROBE_BRIDGE)
             probing_ask(&c->bridges, &c->store, &c->context, t, &inner, /* forwarded= */ true);
         else if (request.kind == WIRE_READ_ABROAD)
@@ -137,10 +141,6 @@ static bool receive_question(struct control *c, struct turn *t, const struct inc
     case WIRE_GET_ENDPOINTS:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
             answer_endpoints(&c->endpoints, &c->context, t, in);
-        return true;
-    case WIRE_GET_GRAPH:
-        if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
-            answer_graph(&c->context, t, in);
         return true;
     case WIRE_GET_COMMANDS:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
@@ -201,6 +201,22 @@ static bool receive_question(struct control *c, struct turn *t, const struct inc
     default:
         return false;
     }
+}
+
+/* How services depend on each other, and how well they are. */
+static bool receive_graph(struct control *c, struct turn *t, const struct incoming *in)
+{
+    uint32_t kind = in->envelope->kind;
+
+    if (kind != WIRE_GET_HEALTH && !graph_is_asked(kind))
+        return false;
+    if (!allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
+        ; /* and it was told so */
+    else if (kind == WIRE_GET_HEALTH)
+        health_request_answer(c, t, in, /* forwarded= */ false);
+    else
+        graph_answer(&c->place, &c->context, t, in);
+    return true;
 }
 
 /* What peers ask and tell each other. */
@@ -399,7 +415,7 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
 
     if (receive_question(c, t, in) || receive_peer(c, t, in) || receive_registration(c, t, in) ||
         receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
-        receive_flags(c, t, in))
+        receive_flags(c, t, in) || receive_graph(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:

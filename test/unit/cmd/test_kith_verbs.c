@@ -472,7 +472,10 @@ static void what_is_there_can_be_seen(void **state)
     stage_init(&s);
     stage_say(&s, WIRE_GET_WHY, WIRE_WHY, &(struct why){&line, 1});
     stage_say(&s, WIRE_GET_GRAPH, WIRE_SERVICE_GRAPH,
-              &(struct service_graph){.edges = &edge, .edges_n = 1});
+              &(struct service_graph){.nodes = &(struct node_info){.name = edge.from},
+                                      .nodes_n = 1,
+                                      .edges = &edge,
+                                      .edges_n = 1});
     stage_say(&s, WIRE_GET_EVENTS, WIRE_EVENTS, &(struct events){.events = &event, .events_n = 1});
     stage_say(&s, WIRE_GET_COMMANDS, WIRE_COMMANDS, &(struct commands){&command, 1});
     stage_say(&s, WIRE_GET_ENDPOINTS, WIRE_ENDPOINTS, &(struct endpoints){&endpoint, 1});

@@ -3,6 +3,7 @@ unit_modules = [
     'alerts/alerts', 'alerts/judge', 'alerts/wording',
     'bridges/gateways',
     'catalog/bus', 'catalog/catalog', 'catalog/mesh_addresses', 'catalog/slots_due', 'catalog/values',
+    'catalog/edge_history', 'catalog/edge_seeds', 'host/checking', 'host/host_needs', 'placement/impact', 'requests/score',
     'bus/bus_start',
     'flags/flag_trials',
     'common/confirm', 'common/hostaddr',

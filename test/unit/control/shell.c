@@ -244,7 +244,8 @@ static void check(struct node *n, const struct effect_check *e)
     bool ails = p && n->ails && strcmp(n->ails, p->service) == 0;
     bool ok = p && p->running && !p->sick && !ails && listens_at(p, e->addr) &&
               !(world_traits(n->world, p->service) & TRAIT_SICK) && !strstr(p->env, "MODE=sick") &&
-              !bytes_equal_str(e->path, "/missing");
+              !bytes_equal_str(e->path, "/missing") &&
+              !(n->world->bad_path && bytes_equal_str(e->path, n->world->bad_path));
 
     if (p && world_traits(n->world, p->service) & TRAIT_MUTE)
         return;

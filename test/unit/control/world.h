@@ -89,8 +89,9 @@ struct world {
     struct sim_folders *folders;
     bool no_room; /* for data that are brought */
     uint64_t written,
-        grows;           /* bytes of each instance's folder, and how many come from look to look */
-    uint16_t taken_port; /* on every host by somebody else; 0: none */
+        grows;            /* bytes of each instance's folder, and how many come from look to look */
+    const char *bad_path; /* checks of it fail everywhere; NULL: none */
+    uint16_t taken_port;  /* on every host by somebody else; 0: none */
     struct {
         char service[32];
         unsigned traits;
@@ -102,6 +103,7 @@ struct world {
     struct buf reply;
     uint64_t correlation;
     struct arena says; /* of world_says() */
+    struct arena kept; /* until the world ends */
 };
 
 struct world *world_new(unsigned nodes);
@@ -148,6 +150,9 @@ void world_leave(struct world *w, unsigned node);
 void world_request(struct world *w, unsigned node, enum wire_kind kind, struct bytes payload);
 void world_request_as(struct world *w, unsigned node, enum principal_kind who, enum wire_kind kind,
                       struct bytes payload);
+/* The answer, in w->kept, also when another host has to give it; NULL: it was refused. */
+const void *world_question(struct world *w, unsigned node, enum wire_kind kind,
+                           const void *request);
 void world_apply(struct world *w, unsigned node, const struct service_spec *specs, uint32_t n);
 void world_apply_id(struct world *w, unsigned node, const struct service_spec *specs, uint32_t n,
                     const struct ulid *id);
@@ -158,6 +163,9 @@ bool world_refused(struct world *w, const char *part); /* it failed, and its tex
 
 /* Specifications: redis with one port, api that needs redis and has its endpoint, web that needs api. */
 struct service_spec world_spec(const char *name, uint32_t count, const char *needs);
+/* With edges and no variables, in w->kept: "db:stop cache? queue" needs db and queue, and wants cache. */
+struct service_spec world_edges(struct world *w, const char *name, uint32_t count,
+                                const char *edges);
 /* Without needs, and with MODE in its environment. */
 struct service_spec world_mode(const char *name, uint32_t count, const char *mode);
 uint32_t world_with(struct world *w, const char *service,
@@ -177,6 +185,8 @@ const char *world_env(struct world *w,
 const struct service *world_service(struct world *w, unsigned node, const char *service);
 unsigned world_host_of(struct world *w,
                        const char *service); /* node of the first process that runs */
+/* How many events of this kind that node has seen with `part` in their text. */
+unsigned world_events(struct world *w, unsigned node, const char *what, const char *part);
 /* Position in the log, counted from 1; 0: not there. `after`: beyond this one. */
 size_t world_logged(struct world *w, const char *line, size_t after);
 size_t world_log_end(struct world *w);

@@ -35,6 +35,25 @@ void world_request(struct world *w, unsigned node, enum wire_kind kind, struct b
     world_request_as(w, node, PRINCIPAL_KIND_LOCAL, kind, payload);
 }
 
+const void *world_question(struct world *w, unsigned node, enum wire_kind kind, const void *request)
+{
+    struct buf payload = {0};
+    struct wire_error err;
+
+    wire_encode(&payload, frame_kind(kind)->type, request);
+    world_request(w, node, kind, buf_bytes(&payload));
+    buf_deinit(&payload);
+    world_until(w, w->reply_kind != 0, 20 * KITH_SEC);
+    if (w->reply_kind == WIRE_FAILED)
+        return NULL;
+    const struct wire_struct *type = frame_kind(w->reply_kind)->type;
+    void *answer = arena_alloc(&w->kept, type->size);
+
+    assert_int_equal(
+        wire_decode(answer, type, arena_bytes(&w->kept, buf_bytes(&w->reply)), &w->kept, &err), 0);
+    return answer;
+}
+
 void world_apply_id(struct world *w, unsigned node, const struct service_spec *specs, uint32_t n,
                     const struct ulid *id)
 {
@@ -133,6 +152,48 @@ struct service_spec world_spec(const char *name, uint32_t count, const char *nee
         spec.env_n = 1;
     }
     return spec;
+}
+
+struct service_spec world_edges(struct world *w, const char *name, uint32_t count,
+                                const char *edges)
+{
+    struct service_spec spec = world_spec(arena_str(&w->kept, bytes_str(name)), count, NULL);
+    struct bytes *needs = arena_array(&w->kept, 16, sizeof(*needs));
+    struct bytes *wants = arena_array(&w->kept, 16, sizeof(*wants));
+    enum on_loss *on_loss = arena_array(&w->kept, 16, sizeof(*on_loss));
+
+    for (const char *at = arena_str(&w->kept, bytes_str(edges)); *at; at += strspn(at, " ")) {
+        struct bytes to = bytes_of(at, strcspn(at, " :?"));
+
+        at += to.len;
+        if (*at == '?')
+            wants[spec.wants_n++] = to;
+        else
+            needs[spec.needs_n++] = to;
+        for (enum on_loss k = ON_LOSS_WAIT; *at == ':' && k <= ON_LOSS_STOP; k++) {
+            if (bytes_starts(bytes_str(at + 1), bytes_str(on_loss_name(k)))) {
+                spec.on_loss_n = spec.needs_n;
+                on_loss[spec.needs_n - 1] = k;
+            }
+        }
+        at += strcspn(at, " ");
+    }
+    spec.needs = needs;
+    spec.wants = wants;
+    spec.on_loss = on_loss;
+    return spec;
+}
+
+unsigned world_events(struct world *w, unsigned node, const char *what, const char *part)
+{
+    struct events all = {0};
+    unsigned count = 0;
+
+    journal_read(w->nodes[node].journal, 0, JOURNAL_MAX, &all, &w->kept);
+    for (uint32_t k = 0; k < all.events_n; k++)
+        count += bytes_equal_str(all.events[k].what, what) &&
+                 strstr(arena_str(&w->kept, all.events[k].text), part);
+    return count;
 }
 
 void world_trait(struct world *w, const char *service, unsigned traits)

@@ -182,6 +182,7 @@ struct world *world_new(unsigned nodes)
 void world_free(struct world *w)
 {
     arena_deinit(&w->says);
+    arena_deinit(&w->kept);
     for (unsigned k = 0; k < w->nodes_n; k++) {
         struct node *n = &w->nodes[k];
 

@@ -2,6 +2,7 @@ unit_modules = [
     'alert_file', 'heal_file', 'residency_file', 'rule_file',
     'compose',
     'config', 'encoding',
+    'edge_keys',
     'errors',
     'flag_file',
     'function_keys',

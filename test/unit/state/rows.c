@@ -5,6 +5,7 @@
 #include "test.h"
 #include "wire/gen/access.h"
 #include "wire/gen/bridge.h"
+#include "wire/gen/graph.h"
 #include "wire/gen/secret.h"
 
 #include <string.h>
@@ -106,6 +107,11 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_VOTERS: {
         struct voter voter = {.node = id_of(n)};
         voters_row_encode(out, &(struct voters_row){.voters = &voter, .voters_n = 1});
+        break;
+    }
+    case TABLE_ID_PAST_EDGES: {
+        struct edge_change change = {.from = bytes_str("a"), .to = bytes_str("b"), .stamp = n};
+        past_edges_row_encode(out, &(struct past_edges_row){.changes = &change, .changes_n = 1});
         break;
     }
     case TABLE_ID_TRIAL:
@@ -227,7 +233,7 @@ static size_t key_bytes(enum table_id table)
 
     if (table == TABLE_ID_APP_TOKEN)
         return 48;
-    if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL)
+    if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL || table == TABLE_ID_PAST_EDGES)
         return 16;
     if (table == TABLE_ID_SEALING_KEY)
         return 65;

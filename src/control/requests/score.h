@@ -1,0 +1,43 @@
+#ifndef KITH_CONTROL_SCORE_H
+#define KITH_CONTROL_SCORE_H
+/*
+ * Composite health: a score of 0 to 100 that is the sum of named parts, each of which says why it gives what it gives.
+ * Points are rounded down, so 100 means that nothing is amiss. Worked out when somebody asks, from the rows and the
+ * hosts' last reports of load; nothing is decided by it. The parts and their weights are in docs/health.md.
+ */
+#include "control/common/context.h"
+#include "wire/gen/health.h"
+
+struct endpoint_set;
+
+#define SCORE_PARTS_MAX 5
+/* An instance that ended by itself is steady again when its process has been up for so long. */
+#define SCORE_STEADY (10 * KITH_MIN)
+
+struct score {
+    enum health_state state;
+    uint32_t points;
+    struct health_part parts[SCORE_PARTS_MAX];
+    uint32_t parts_n;
+};
+
+struct score_sight {
+    const struct context *context;
+    const struct endpoint_set *endpoints;
+    const struct turn *turn;
+    struct arena *mem; /* of the texts */
+};
+
+struct score score_instance(const struct score_sight *by, const struct instance *i);
+struct score score_service(const struct score_sight *by, const struct service *s);
+struct score score_host(const struct score_sight *by, const struct member *m);
+/* By the scores of its hosts and services. */
+struct score score_cluster(const struct score_sight *by, const struct health_item *items,
+                           uint32_t n);
+
+/* With the reason of the part that costs most points. */
+struct health_item score_item(const struct score *s, enum health_subject kind, struct bytes name);
+/* It is meant to serve now: it counts for its host and its service. */
+bool score_counts(const struct catalog *c, const struct instance *i);
+
+#endif

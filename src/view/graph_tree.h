@@ -1,0 +1,28 @@
+#ifndef KITH_VIEW_GRAPH_TREE_H
+#define KITH_VIEW_GRAPH_TREE_H
+/*
+ * The graph of services drawn for a terminal, as trees: below each service stands what it uses. A service that several
+ * use is unfolded once, so a drawing has a line for each edge and no more than one for each service beside these, and a
+ * tree that gets too deep goes on as a tree of its own.
+ *
+ *     web  2/2
+ *     ├── api  3/3  on loss: wait
+ *     │   └── db  1/1
+ *     └╌╌ cache  0/1  optional
+ */
+#include "base/buf.h"
+#include "wire/gen/client.h"
+
+struct graph_tree_style {
+    bool unicode; /* else ASCII */
+    bool colours;
+};
+
+/* All of it: first the services that nobody needs. */
+void graph_tree_draw(struct buf *out, const struct service_graph *g, struct graph_tree_style style);
+
+/* What of `g` concerns one service: all that it uses, and all that uses it, in `mem`. False: there is none. */
+bool graph_tree_around(struct service_graph *ret, const struct service_graph *g, struct bytes name,
+                       struct arena *mem);
+
+#endif
