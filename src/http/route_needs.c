@@ -76,6 +76,8 @@ static const struct line native[] = {
     FREE("/api/v1/residency"),
     FREE("/api/v1/realms"),
     FREE("/api/v1/graph"),
+    FREE("/api/v1/impact"),
+    FREE("/api/v1/health"),
     FREE("/api/v1/why"),
     FREE("/api/v1/why-not"),
     FREE("/api/v1/what-if"),

@@ -75,6 +75,15 @@ static uint32_t hide_specs(const struct authority_subject *who, struct services 
     return hidden;
 }
 
+/* The cycle of an edge that is held out may lead through services that were left out. */
+static void hide_cycles(struct service_graph *graph)
+{
+    struct edge_info *edges = (struct edge_info *)(uintptr_t)graph->edges;
+
+    for (uint32_t i = 0; i < graph->edges_n; i++)
+        edges[i].why = (struct bytes){0};
+}
+
 bool sieve_answer(const struct authority_subject *who, enum wire_kind kind, struct bytes payload,
                   struct buf *out)
 {
@@ -97,6 +106,8 @@ bool sieve_answer(const struct authority_subject *who, enum wire_kind kind, stru
         left_out += sift_list(who, &meshes[i], answer);
     if (kind == WIRE_SERVICES)
         left_out += hide_specs(who, answer);
+    if (kind == WIRE_SERVICE_GRAPH && left_out)
+        hide_cycles(answer);
     if (left_out)
         wire_encode(out, type, answer);
     arena_deinit(&mem);

@@ -6,6 +6,7 @@
 #include "wire/frame.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/flag.h"
+#include "wire/gen/health.h"
 #include "wire/gen/secret.h"
 
 #include <string.h>
@@ -158,6 +159,18 @@ static void why(struct needs *n, const void *request)
     NEED(SEE, SERVICE, service_of(n, ((const struct get_why *)request)->what));
 }
 
+/* The score of a host, or of the cluster, tells of all services. */
+static void health(struct needs *n, const void *request)
+{
+    const struct catalog *all = &n->control->context.catalog;
+    struct bytes of = ((const struct get_health *)request)->of;
+
+    if (!of.len || (!catalog_find(all, of) && members_find(all->members, of)))
+        NEED_ALL(SEE, CLUSTER);
+    else
+        NEED(SEE, SERVICE, service_of(n, of));
+}
+
 static void history(struct needs *n, const void *request)
 {
     const struct get_history *r = request;
@@ -308,6 +321,7 @@ static const struct line lines[] = {
     BY(CHECK_NOW, check_now),
     BY(GET_LOGS, logs),
     BY(GET_WHY, why),
+    BY(GET_HEALTH, health),
     BY(GET_HISTORY, history),
     FIELD(GET_WHY_NOT, SEE, SERVICE, get_why_not, service),
     FIELD(GET_ENDPOINTS, SEE, SERVICE, get_endpoints, service),
@@ -327,6 +341,9 @@ static const struct line lines[] = {
     ALL(FORGET, RUN, CLUSTER),
 
     ALL(GET_WHAT_IF, SEE, CLUSTER),
+    ALL(GET_IMPACT, SEE, CLUSTER),
+    ALL(GET_GRAPH_VERSIONS, SEE, CLUSTER),
+    ALL(GET_GRAPH_DIFF, SEE, CLUSTER),
     ALL(GET_COMMANDS, SEE, CLUSTER),
     ALL(GET_EVENTS, SEE, CLUSTER),
     BY(GET_CONFLICTS, conflicts),
