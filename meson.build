@@ -80,6 +80,7 @@ gnutls = dependency('gnutls')
 wslay = meson.get_compiler('c').find_library('wslay', has_headers: 'wslay/wslay.h') # Debian's has no pkg-config file
 md = dependency('libmd') # SHA-1, which WebSocket's handshake is by
 ldns = dependency('ldns')
+libdw = dependency('libdw')
 cmocka = dependency('cmocka')
 foreach header : ['uthash.h', 'bsd/sys/tree.h']
     if not cc.has_header(header)
@@ -102,7 +103,7 @@ folders = [
     'gossip', 'control', 'mesh', 'calls', 'earn', # layer 4
     'store', 'spec', 'view', 'query',      # layer 5
     'peer',                                # layer 6
-    'shell', 'sim', 'client',              # layer 7
+    'shell', 'sim', 'client', 'profiler',            # layer 7
     'http', 'dns',                         # layer 8
     'consul', 'native', 'web',             # layer 9
 ]

@@ -167,6 +167,17 @@ executable(
     build_by_default: not fuzz,
 )
 
+# Of test/cluster/test_profile.py.
+executable(
+    'hot-program',
+    'cluster/hot_program.c',
+    c_args: system_args + '-fomit-frame-pointer',
+    implicit_include_directories: false,
+    dependencies: threads,
+    override_options: ['b_sanitize=none', 'b_coverage=false'],
+    build_by_default: not fuzz,
+)
+
 # A service and a caller that notices when it is away.
 executable(
     'service-caller',

@@ -24,6 +24,7 @@ from bench_membership import IDLE_S, PARTS, PAUSES_S, SIZES, membership  # noqa:
 from bench_mesh import mesh  # noqa: E402
 from bench_messages import messages  # noqa: E402
 from bench_place import place  # noqa: E402
+from bench_profile import profile  # noqa: E402
 from bench_rows import Rows  # noqa: E402
 from bench_rules import rules  # noqa: E402
 from bench_register import register  # noqa: E402
@@ -65,7 +66,7 @@ def compare_membership(options):
 
 BENCHES = {"failover": of_kith(failover, 5), "membership": compare_membership, "idle": of_kith(idle, 3),
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
-           "http": http, "flags": flags, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
+           "http": http, "flags": flags, "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": of_kith(messages, 5),
            "released": of_kith(released, 7), "rules": rules, "graph": graph}
 

@@ -14,7 +14,7 @@ LAYERS = {
     "gossip": 4, "control": 4, "mesh": 4, "calls": 4, "earn": 4,
     "store": 5, "spec": 5, "view": 5, "query": 5,
     "peer": 6,
-    "shell": 7, "sim": 7, "client": 7,
+    "shell": 7, "sim": 7, "client": 7, "profiler": 7,
     "http": 8, "dns": 8,
     "consul": 9, "native": 9, "web": 9,
     "cmd": 10,

@@ -17,7 +17,7 @@ LIBRARIES = {
     "gossip": {"zstd"}, "control": set(),
     "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"}, "calls": {"jansson", "pcre2"},
     "peer": set(),
-    "shell": {"czmq", "zmq", "curl", "hwloc"}, "sim": set(), "client": {"zmq"},
+    "shell": {"czmq", "zmq", "curl", "hwloc"}, "sim": set(), "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
     "dns": {"czmq", "zmq", "ldns"},
     "consul": {"jansson"}, "native": {"jansson"}, "web": set(),

@@ -103,6 +103,7 @@ int kith_report(struct kith *k);
 int kith_events(struct kith *k);
 int kith_logs(struct kith *k);
 int kith_exec(struct kith *k);
+int kith_profile(struct kith *k);
 int kith_import_compose(struct kith *k);
 int kith_validate(struct kith *k);
 int kith_apply(struct kith *k);

@@ -5,7 +5,7 @@
 const struct verb_group verb_groups[] = {
     {"See what there is",
      {"members", "top", "services", "service", "instances", "plot", "forecast", "advise", "report",
-      "why", "why-not", "what-if", "exposure", "events", "logs", "info", "rtt"}},
+      "why", "why-not", "what-if", "exposure", "events", "logs", "profile", "info", "rtt"}},
     {"Dependencies and health", {"graph", "graph versions", "graph diff", "impact", "health"}},
     {"Alerts",
      {"alerts", "alerts ack", "alerts silence", "alerts silences", "alerts unsilence",

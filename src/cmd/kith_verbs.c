@@ -309,6 +309,11 @@ const struct verb kith_verbs[] = {
      "HOSTS is the number of hosts that can open a secret. No verb shows a value.\n",
      kith_secret_list},
     {"secret rm", "NAME", 1, 1, 0, "remove a secret that no service uses", NULL, kith_secret_rm},
+    {"profile", "SERVICE[/SLOT] | INSTANCE | kithd[/HOST]...", 1, ARGS_WORDS_MAX, F(FOR) | F(OUT),
+     "where its time goes: processor, waits, memory and I/O",
+     "Samples all that are named at once, for 10s or --for, and names their bottlenecks. kithd is the daemon itself. -o wide shows\n"
+     "more. --out FILE.html also writes a page with flame graphs, --out FILE.folded the stacks for other tools: docs/profiler.md.\n",
+     kith_profile},
     {"publish", "TOPIC [PAYLOAD | -]", 1, 2, F(PRIORITY) | F(LINES),
      "send a message to all subscribers of a topic",
      "A topic is words with . or / between: deploy.eu.web. The payload is at most 64 KiB; - reads it from standard\n"

@@ -1,11 +1,13 @@
 #include "shell/exec_plan.h"
 
 #include "shell/procenv.h"
+#include "shell/procfs.h"
 #include "shell/rundir.h"
 #include "shell/runsecrets.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 /* They are with the instance's kith-run; a container has them already. False: that has ended. */
@@ -70,5 +72,33 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
     argv[n] = NULL;
     *ret_argv = argv;
     *ret_env = make_env(p, &intent, mounts, mem);
+    return true;
+}
+
+/* False: its process is not there, or another one has its number by now. */
+static bool state_of(const struct exec_plan *p, struct run_state *ret, struct arena *mem)
+{
+    char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
+    return rundir_path(run, p->data, "run", NULL) &&
+           rundir_path(dir, run, ulid_text(&p->instance).s, NULL) && rundir_state(dir, ret, mem) &&
+           ret->pid != 0 && procfs_start_time((pid_t)ret->pid) == ret->start;
+}
+
+bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_argv,
+                       char ***ret_env, struct arena *mem)
+{
+    struct run_state state = {.pid = (uint32_t)getpid()};
+    const char *slash = strrchr(p->kith_run, '/');
+    char **argv = arena_array(mem, 5, sizeof *argv);
+    if (!ulid_is_zero(&p->instance) && !state_of(p, &state, mem))
+        return false;
+    argv[0] = arena_printf(mem, "%.*skith-profile", slash ? (int)(slash + 1 - p->kith_run) : 0,
+                           p->kith_run);
+    argv[1] = arena_printf(mem, "%" PRIu32, state.pid);
+    argv[2] = arena_printf(mem, "%" PRIu32, for_ms);
+    if (state.runner_pid != 0) /* what has lost its parent is kith-run's child */
+        argv[3] = arena_printf(mem, "%" PRIu32, state.runner_pid);
+    *ret_argv = argv;
+    *ret_env = arena_alloc(mem, sizeof **ret_env);
     return true;
 }

@@ -17,4 +17,8 @@ struct exec_plan {
 /* False: the instance does not run. What is returned lies in mem. */
 bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, struct arena *mem);
 
+/* The same of kith-profile, which lies beside kith-run and has the daemon's rights. An instance of zero: the daemon. */
+bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_argv,
+                       char ***ret_env, struct arena *mem);
+
 #endif

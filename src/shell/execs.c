@@ -284,7 +284,8 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
     struct ends ends = {{-1, -1, -1}, {-1, -1, -1}};
     struct spawned spawned;
     char **argv, **env;
-    if (!exec_plan(&plan, &argv, &env, mem))
+    if (!(q->profile_ms ? exec_plan_profile(&plan, q->profile_ms, &argv, &env, mem)
+                        : exec_plan(&plan, &argv, &env, mem)))
         return "the instance does not run";
     x->is_terminal = q->rows > 0;
     int rc = x->is_terminal ? open_terminal(&ends, q) : open_pipes(&ends);
@@ -294,7 +295,8 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
     close_all(ends.there);
     if (rc != 0) {
         close_all(ends.here);
-        return arena_printf(mem, "cannot run it: %s", strerror(why));
+        return arena_printf(mem, "cannot run %s: %s", q->profile_ms ? argv[0] : "it",
+                            strerror(why));
     }
     x->process = spawned.process;
     join(x, &ends);
@@ -322,7 +324,7 @@ static struct session *open_session(struct execs *s, const struct effect_exec *e
                                     const struct exec *q, struct arena *mem)
 {
     struct session *x = find(s, &q->session);
-    const char *why = q->argv_n == 0          ? "that program has ended"
+    const char *why = q->argv_n == 0 && q->profile_ms == 0 ? "that program has ended"
                       : count(s) >= EXECS_MAX ? "too many programs are run here by hand"
                                               : NULL;
     if (x != NULL)

@@ -1,7 +1,7 @@
 #ifndef KITH_SHELL_EXECS_H
 #define KITH_SHELL_EXECS_H
 /*
- * Programs that people run beside an instance (`kith exec`). Each is a session: whoever wants it asks again and again,
+ * Programs that people run beside an instance (`kith exec`, `kith profile`). Each is a session: whoever wants it asks again and again,
  * with input, and is told what it has written since (message exec). An answer that was lost is made again, since
  * output is kept until the next question says that it came; so is input, which counts from the begin.
  *

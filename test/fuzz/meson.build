@@ -11,6 +11,7 @@ fuzz_targets += {'topic': [kith_gossip_dep]}
 fuzz_targets += {'http': [kith_consul_dep, kith_native_dep, kith_web_dep]}
 fuzz_targets += {'dns': [kith_dns_dep]}
 fuzz_targets += {'history': [kith_history_dep]}
+fuzz_targets += {'profile': [kith_profiler_show_dep, kith_base_dep]}
 fuzz_targets += {'calendar': [kith_calendar_dep]}
 fuzz_targets += {'nats': [kith_base_dep, declare_dependency(sources: files('../../src/cmd/nats_frame.c'))]}
 fuzz_targets += {'schema': [kith_calls_dep]}

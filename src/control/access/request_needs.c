@@ -146,7 +146,12 @@ static void logs(struct needs *n, const void *request)
 
 static void exec(struct needs *n, const void *request)
 {
-    NEED(RUN, SERVICE, service_of(n, ((const struct exec *)request)->instance));
+    const struct exec *r = request;
+
+    if (r->daemon) /* and no right on a service that happens to be called kithd */
+        NEED_ALL(RUN, AGENT);
+    else
+        NEED(RUN, SERVICE, service_of(n, r->instance));
 }
 
 static void check_now(struct needs *n, const void *request)

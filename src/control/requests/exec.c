@@ -1,5 +1,9 @@
 #include "control/requests/exec.h"
 
+#include "control/common/context.h"
+
+#define DAEMON_PREFIX (sizeof("kithd/") - 1)
+
 static void ask_here(struct reads *r, struct context *c, struct turn *t, struct read_wait *w,
                      struct bytes question)
 {
@@ -8,6 +12,25 @@ static void ask_here(struct reads *r, struct context *c, struct turn *t, struct 
                                              .exec = {.request = w->number,
                                                       .instance = w->instance,
                                                       .question = question}});
+}
+
+/* `what` is kithd or kithd/HOST. As reads_is_here(); w->instance stays zero. */
+static bool daemon_is_here(struct reads *r, struct context *c, struct turn *t,
+                           const struct incoming *in, struct read_wait *w, struct bytes what)
+{
+    size_t skip = what.len > DAEMON_PREFIX ? DAEMON_PREFIX : what.len;
+    struct bytes host = bytes_of(what.data + skip, what.len - skip);
+    const struct member *m = host.len ? members_find(c->catalog.members, host) : NULL;
+
+    if (host.len && !m) {
+        reads_fail(t, w, FAIL_CODE_NOT_FOUND, "there is no host " BYTES_FMT, BYTES_ARG(host));
+        return false;
+    }
+    if (!m || w->forwarded || ulid_equal(&m->id, &c->self))
+        return true;
+    w->node = m->id;
+    reads_hand_on(r, c, t, in, w, WIRE_EXEC);
+    return false;
 }
 
 void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
@@ -20,7 +43,11 @@ void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct i
 
     if (exec_decode(&request, in->payload, &mem, &err))
         reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    else if (reads_is_here(r, c, t, in, &w, request.instance, WIRE_EXEC))
+    else if (request.daemon &&
+             (request.argv_n || !bytes_starts(request.instance, bytes_str("kithd"))))
+        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "a daemon can only be profiled, as kithd/HOST");
+    else if (request.daemon ? daemon_is_here(r, c, t, in, &w, request.instance)
+                            : reads_is_here(r, c, t, in, &w, request.instance, WIRE_EXEC))
         ask_here(r, c, t, &w, in->payload);
     arena_deinit(&mem);
 }

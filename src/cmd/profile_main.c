@@ -1,0 +1,66 @@
+/*
+ * kith-profile PID MS [FAMILY]: prints a profile of a process (profiler/sampler.h), and of all that descend from the
+ * process FAMILY. kithd runs it for `kith profile`; libdw is loaded by nothing else.
+ */
+#include "profiler/sampler.h"
+
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+
+/* The sooner it runs after a sample, the likelier Python is still in the same function. */
+#define NICE (-10)
+
+/* 0: it is none. */
+static int positive(const char *text)
+{
+    char *end;
+    long n = strtol(text, &end, 10);
+
+    return !*end && n > 0 && n <= INT_MAX ? (int)n : 0;
+}
+
+/* kithd starts its children with all signals blocked. Each thread and each library of the process takes a descriptor. */
+static void prepare(void)
+{
+    struct rlimit files;
+    sigset_t none;
+
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    setpriority(PRIO_PROCESS, 0, NICE); /* only root may */
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+        files.rlim_cur = files.rlim_max;
+        setrlimit(RLIMIT_NOFILE, &files);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    struct sampler_config config = {.pid = argc > 2 ? positive(argv[1]) : 0,
+                                    .for_us = argc > 2 ? positive(argv[2]) * KITH_MS : 0,
+                                    .family = argc > 3 ? positive(argv[3]) : 0};
+
+    if (argc == 2 && strcmp(argv[1], "--version") == 0)
+        return puts("kith-profile " KITH_VERSION) < 0;
+    if (!config.pid || !config.for_us || argc > 4) {
+        fputs("usage: kith-profile PID MS [FAMILY]\nkithd runs this for `kith profile`.\n", stderr);
+        return 2;
+    }
+    prepare();
+    json_t *profile = sampler_run(&config);
+
+    if (!profile) {
+        fputs("its process has ended\n", stderr);
+        return 1;
+    }
+    int failed = json_dumpf(profile, stdout, JSON_COMPACT);
+
+    json_decref(profile);
+    return failed || fflush(stdout) != 0;
+}

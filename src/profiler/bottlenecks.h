@@ -1,0 +1,12 @@
+#ifndef KITH_PROFILER_BOTTLENECKS_H
+#define KITH_PROFILER_BOTTLENECKS_H
+/*
+ * What holds an instance up, by its profile. Waiting for events, input, timers and locks is never named as one: from
+ * outside, a thread that waits for a lock looks the same as one that waits for work.
+ */
+#include <jansson.h>
+
+/* Sentences, at least one; a new reference. */
+json_t *bottlenecks_of(const json_t *profile);
+
+#endif

@@ -1,0 +1,1 @@
+unit_modules = ['profile_sum', 'sampler']
