@@ -1310,6 +1310,8 @@ paths:
                 services: {type: array, items: {type: string}, description: 'names, or how they begin and a *'}
                 keys: {type: array, items: {type: string}, description: how they begin}
                 topics: {type: array, items: {type: string}, description: patterns}
+                streams: {type: array, items: {type: string}, description: 'of the message bus: names, or how they begin and a *'}
+                queues: {type: array, items: {type: string}, description: 'likewise'}
               additionalProperties: false
       responses:
         '200':
@@ -1388,6 +1390,7 @@ paths:
                 stands_by: {type: boolean, description: 'this cluster does, and the other one says for what'}
                 services: {type: array, items: {type: string}, description: 'names, or how they begin and a *'}
                 keys: {type: array, items: {type: string}, description: how they begin}
+                queues: {type: array, items: {type: string}, description: 'of the message bus, by name'}
                 third: {type: string, description: 'another cluster that votes with these two on who runs it'}
               additionalProperties: false
       responses:
@@ -3886,10 +3889,12 @@ components:
         cluster: {$ref: '#/components/schemas/Ulid'}
         keys: {type: array, items: {type: string}, description: 'that the other cluster may read: how they begin'}
         topics: {type: array, items: {type: string}, description: 'that it may hear: patterns'}
+        streams: {type: array, items: {type: string}, description: 'that it has copies of'}
+        queues: {type: array, items: {type: string}, description: 'that it may send to'}
         place: {type: string, description: 'where the other cluster is, such as EU/DE; empty: it does not say'}
         held: {type: array, items: {type: string}, description: 'SERVICE (RULE): exported, and kept by a residency rule'}
         why: {type: string, description: what the other side said when it refused}
-      required: [name, state, since, services, exports, carriers, gateways, cluster, keys, topics, place, held, why]
+      required: [name, state, since, services, exports, carriers, gateways, cluster, keys, topics, streams, queues, place, held, why]
     Realm:
       type: object
       description: Services and keys that one cluster runs and writes, and another one stands by for.
@@ -3901,11 +3906,12 @@ components:
         since: {type: string, format: date-time, description: since when that is so}
         services: {type: array, items: {type: string}, description: 'names, or how they begin and a *'}
         keys: {type: array, items: {type: string}, description: how they begin}
+        queues: {type: array, items: {type: string}, description: 'of the message bus, by name'}
         why: {type: string, description: why it is not copied}
         auto: {type: string, description: 'the third cluster that votes on who runs it; empty: people decide'}
         drill: {type: string, description: what came of the last one}
         drilled: {type: string, format: date-time, description: when that began}
-      required: [name, state, with, equal, since, services, keys, why, auto, drill, drilled]
+      required: [name, state, with, equal, since, services, keys, queues, why, auto, drill, drilled]
     Secret:
       type: object
       description: What may be known of a secret.
@@ -3924,8 +3930,10 @@ components:
         services: {type: array, items: {type: string}, description: 'names, or how they begin and a *'}
         keys: {type: array, items: {type: string}, description: how they begin}
         topics: {type: array, items: {type: string}, description: patterns}
+        streams: {type: array, items: {type: string}, description: 'names, or how they begin and a *'}
+        queues: {type: array, items: {type: string}, description: 'likewise'}
         stay: {type: array, items: {type: string}, description: 'places: EU has EU/DE in it'}
-      required: [name, services, keys, topics, stay]
+      required: [name, services, keys, topics, streams, queues, stay]
     Done:
       type: object
       description: What was done, for people.

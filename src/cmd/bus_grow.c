@@ -303,6 +303,17 @@ static int check_devices(struct kith *k)
                : status;
 }
 
+/* It would take streams that are away for removed, and make others of their names. */
+static int change_bridge(struct kith *k, enum command_kind kind)
+{
+    struct change request = {.id = ask_fresh_id(), .kind = kind, .service = bytes_str(BUS_BRIDGE)};
+    int status = KITH_DONE;
+
+    if (bus_has_service(k, BUS_BRIDGE) && ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
+        status = wait_for_command(k, &request.id, ask_now() + GROW_WAIT_US);
+    return status;
+}
+
 int bus_grow(struct kith *k)
 {
     struct bus_link b = {0};
@@ -315,6 +326,9 @@ int bus_grow(struct kith *k)
         status = bus_open(&b, k);
     if (status == KITH_DONE && !nats_server(b.nats)->clustered) {
         status = check_devices(k);
+        if (status == KITH_DONE)
+            status = change_bridge(k, COMMAND_KIND_STOP);
+        bus_renew(&b);
         if (status == KITH_DONE)
             status = save_all(&b);
         saved = status == KITH_DONE;
@@ -333,5 +347,5 @@ int bus_grow(struct kith *k)
         kith_tell("streams that are missing now are safe in %s: say the same again to go on",
                   kith_word(k, 0));
     bus_close(&b);
-    return status;
+    return status ? status : change_bridge(k, COMMAND_KIND_START);
 }

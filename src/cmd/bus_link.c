@@ -87,8 +87,11 @@ static int by_peer(struct bus *ret, struct kith *k, bool quiet)
 static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why)
 {
     const char *name = getenv("KITH_MESSAGES_NAME"); /* of the service whose key it is */
+    struct bytes servers[BUS_SERVERS_MAX_ITEMS];
 
-    b->nats = nats_open(&(struct nats_config){.servers = who->servers,
+    for (uint32_t i = 0; i < who->servers_n; i++)
+        servers[i] = who->servers[(i + b->turn) % who->servers_n];
+    b->nats = nats_open(&(struct nats_config){.servers = servers,
                                               .servers_n = who->servers_n,
                                               .key = who->key,
                                               .authority = who->authority,
@@ -98,18 +101,31 @@ static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why
     return b->nats ? KITH_DONE : KITH_FAILED;
 }
 
-int bus_open(struct bus_link *ret, struct kith *k)
+static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
 {
     const char *folder = getenv("KITH_MESSAGES");
     struct bus who = {0};
     struct buf why = {0};
     int status = folder ? by_folder(&who, folder, &k->mem) : by_peer(&who, k, /* quiet= */ false);
 
-    *ret = (struct bus_link){.k = k};
+    *ret = (struct bus_link){.k = k, .turn = turn};
     bus_renew(ret);
     if (status == KITH_DONE && connect_as(ret, &who, &why))
         status = kith_failed("no server of the message bus can be reached: %s", buf_cstr(&why));
     buf_deinit(&why);
+    return status;
+}
+
+int bus_open(struct bus_link *ret, struct kith *k)
+{
+    return open_first(ret, k, /* turn= */ 0);
+}
+
+int bus_open_roaming(struct bus_link *ret, struct kith *k, unsigned turn)
+{
+    int status = open_first(ret, k, turn);
+
+    ret->roams = true;
     return status;
 }
 
@@ -120,6 +136,7 @@ static int open_again(struct bus_link *b)
     bool told = false;
 
     bus_close(b);
+    b->turn += b->roams;
     for (;;) {
         struct bus who = {0};
         struct buf why = {0};
@@ -203,8 +220,10 @@ static json_t *once(struct bus_link *b, struct nats_message m, struct bus_refusa
 {
     struct nats_frame f;
     int r = nats_request(b->nats, m, &f, kith_time_min(b->until_us, ask_now() + ATTEMPT_US));
+    bool roams =
+        b->roams && nats_server(b->nats)->clustered && ask_now() + ATTEMPT_US < b->until_us;
 
-    if (r == NATS_LATE && !b->end_us) {
+    if (r == NATS_LATE && !b->end_us && !roams) {
         refuse(ret, BUS_UNAVAILABLE, "it does not answer in time");
     } else if (r) { /* for who waits long a server that is silent is as one that is gone */
         refuse(ret, open_again(b) ? 0 : BUS_UNAVAILABLE, "the connection was lost");
@@ -303,6 +322,11 @@ bool bus_is_for_nobody(struct bus_link *b, struct nats_message m)
 
 int bus_for_nobody(struct bytes subject)
 {
+    if (memchr(subject.data, '@', subject.len))
+        return kith_failed("no queue takes " BYTES_FMT
+                           ": the other cluster has to export it, with `kith bridge "
+                           "export NAME --queues QUEUE`, and it appears here a few seconds later",
+                           BYTES_ARG(subject));
     return kith_failed("no queue or stream takes " BYTES_FMT
                        ": `kith queue new NAME` and `kith stream new NAME` make one",
                        BYTES_ARG(subject));

@@ -222,6 +222,12 @@ static int check_there(struct bus_link *b, const char *name, bool queue, bool *r
     json_decref(info);
     if (info || !refusal.code)
         return info ? KITH_DONE : KITH_FAILED;
+    if (refusal.code == 404 && strchr(name, '@'))
+        return kith_failed(
+            queue
+                ? "%s is another cluster's, and only its own workers take from it: leave --ack out"
+                : "there is no %s here: the other cluster has to export it, with `kith bridge export`",
+            name);
     if (refusal.code == 404 && queue)
         return kith_failed("there is no queue %s; of a stream nothing is taken: leave --ack out",
                            name);
@@ -249,7 +255,7 @@ int bus_receive(struct kith *k)
         return kith_usage(k, "--ack %s: here it stands alone", a->text[FLAG_ACK]);
     if (args_has(a, FLAG_MESSAGES) && !r.left)
         return kith_usage(k, "--count 0: it wants one at least");
-    int status = bus_open(&b, k);
+    int status = bus_open_roaming(&b, k, /* turn= */ 0);
 
     if (status == KITH_DONE)
         status = check_there(&b, r.name, takes, &r.ranked);

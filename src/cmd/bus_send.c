@@ -9,8 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define HEADERS   1024 /* bytes that are left for them and the id */
-#define READ_SIZE 65536
+#define HEADERS    1024 /* bytes that are left for them and the id */
+#define NAME_BYTES 96   /* of a queue or stream, with @CLUSTER */
+#define READ_SIZE  65536
 
 static int check_size(const struct bus_link *b, size_t len)
 {
@@ -115,6 +116,27 @@ static int send_lines(struct bus_link *b, const struct address *to)
     return status;
 }
 
+/* Copies are filled by their home alone. */
+static int check_not_copy(struct bus_link *b, const char *to)
+{
+    struct bytes name = bytes_of(to, strcspn(to, "."));
+    bool abroad = memchr(name.data, '@', name.len) != NULL;
+    struct bus_refusal refusal;
+    char what[160];
+
+    if (!abroad || !subject_is_stream(name) || name.len > NAME_BYTES)
+        return KITH_DONE;
+    snprintf(what, sizeof(what), "STREAM.INFO." BYTES_FMT, BYTES_ARG(name));
+    json_t *info = bus_try(b, what, NULL, &refusal);
+    bool copy = info && (!bus_is_queue(info) || strstr(strchr(what, '@'), BUS_STANDBY));
+
+    json_decref(info);
+    if (copy)
+        return kith_failed(BYTES_FMT " is a copy: send to its original, in the other cluster",
+                           BYTES_ARG(name));
+    return info || refusal.code ? KITH_DONE : KITH_FAILED;
+}
+
 /* A queue or stream by its name takes what is sent to its first subject; everything else is a subject. */
 static int find_subject(struct bus_link *b, struct buf *ret)
 {
@@ -123,7 +145,7 @@ static int find_subject(struct bus_link *b, struct buf *ret)
     char what[160];
 
     buf_str(ret, to);
-    if (!subject_is_stream(bytes_str(to)) || strlen(to) > 64)
+    if (!subject_is_stream(bytes_str(to)) || strlen(to) > NAME_BYTES)
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO.%s", to);
     json_t *info = bus_try(b, what, NULL, &refusal);
@@ -138,6 +160,12 @@ static int find_subject(struct bus_link *b, struct buf *ret)
     if (first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
         status = kith_failed(
             "%s takes no messages while the message bus grows: try again in a moment", to);
+    } else if (first && strncmp(first, BUS_CLOSED, strlen(BUS_CLOSED)) == 0) {
+        status = kith_failed(
+            strchr(to, '@')
+                ? "%s is closed: it is exported no longer, or a residency rule keeps it back"
+                : "%s is closed: its realm has moved to another cluster, see `kith standby`",
+            to);
     } else if (first && args_has(&b->k->args, FLAG_PRIORITY)) {
         status = ranked
                      ? KITH_DONE
@@ -196,7 +224,9 @@ int bus_send(struct kith *k)
     int status = check_send(k);
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
+    if (status == KITH_DONE)
+        status = check_not_copy(&b, kith_word(k, 0));
     if (status == KITH_DONE)
         status = find_subject(&b, &to.subject);
     if (status == KITH_DONE && args_has(&k->args, FLAG_AFTER))

@@ -6,11 +6,12 @@
 
 #include <string.h>
 
-#define NAME_MAX_BYTES 64
-#define PAGE           256 /* streams of one answer */
-#define DEADLINE_MS    30000
-#define TRIES          5
-#define NS_OF_MS       INT64_C(1000000)
+#define NAME_MAX_BYTES   64
+#define ABROAD_MAX_BYTES 96  /* of NAME@CLUSTER */
+#define PAGE             256 /* streams of one answer */
+#define DEADLINE_MS      30000
+#define TRIES            5
+#define NS_OF_MS         INT64_C(1000000)
 
 static json_int_t number_in(const json_t *object, const char *name)
 {
@@ -78,7 +79,8 @@ bool bus_has_priorities(const json_t *info)
 
 int bus_check_name(struct kith *k, const char *name)
 {
-    return subject_is_stream(bytes_str(name)) && strlen(name) <= NAME_MAX_BYTES
+    return subject_is_stream(bytes_str(name)) && strcspn(name, "@") <= NAME_MAX_BYTES &&
+                   strlen(name) <= ABROAD_MAX_BYTES
                ? KITH_DONE
                : kith_usage(k, "%s is no name: write one word of at most %d bytes, without dots",
                             name, NAME_MAX_BYTES);
@@ -155,6 +157,8 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
         if (ranked || !*ranks[i].end)
             status = describe_workers(b, queue, name, i);
     }
+    if (!number_in(json_object_get(info, "state"), "consumer_count")) /* for another cluster */
+        json_object_set_new(queue, "waiting", taken(queue, "messages"));
     if (status == KITH_DONE)
         json_object_set_new(queue, "dead", json_integer((json_int_t)bus_dead_count(b, name)));
     return status;
@@ -252,7 +256,7 @@ static int show(struct kith *k, bool queue)
     int status = kith_word(k, 0) ? bus_check_name(k, kith_word(k, 0)) : KITH_DONE;
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
     if (status == KITH_DONE)
         status = kith_word(k, 0) ? show_one(&b, kith_word(k, 0), queue) : show_all(&b, queue);
     bus_close(&b);
@@ -280,6 +284,11 @@ static int subjects_of(struct kith *k, json_t **ret)
         return KITH_USAGE;
     if (is_own(name))
         return kith_usage(k, "%s is a name that Kith uses itself", name);
+    if (strchr(name, '@'))
+        return kith_usage(
+            k,
+            "%s: names with @ are those of other clusters, and appear here once these export them",
+            name);
     for (int i = 1; kith_word(k, i); i++) {
         if (!subject_ok(bytes_str(kith_word(k, i))))
             return kith_usage(
@@ -349,7 +358,7 @@ static int make(struct kith *k, bool queue, int (*rest)(struct bus_link *b))
     int status = subjects_of(k, &subjects);
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
     if (status == KITH_DONE)
         status = create(&b, queue, subjects);
     else
@@ -456,7 +465,7 @@ int bus_remove(struct kith *k)
     int status = bus_check_name(k, name);
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
 
     if (status == KITH_DONE) {
         snprintf(what, sizeof(what), "STREAM.INFO.%s", name);

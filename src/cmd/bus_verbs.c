@@ -29,6 +29,7 @@ int kith_bus(struct kith *k)
         {"messages grow", bus_grow},
         {"messages join", bus_topics_join},
         {"messages pass", bus_topics_pass},
+        {"messages bridge", bus_shovel_serve},
         {"functions", bus_functions},
         {"functions openapi", bus_functions_openapi},
         {"functions serve", bus_function_serve},

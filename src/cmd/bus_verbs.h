@@ -20,6 +20,10 @@
 #define BUS_LATER  "KITH-LATER"  /* the stream of messages that come later: later.SUBJECT */
 
 #define BUS_PARKED "kith-grow" /* before the only subject of a stream that is being saved to grow */
+#define BUS_CLOSED "_CLOSED."  /* before each subject of a queue that takes no messages for now */
+
+/* Behind QUEUE@CLUSTER: the copy of a queue that this cluster stands by for. */
+#define BUS_STANDBY "_standby"
 
 struct bus_link {
     struct kith *k;
@@ -27,11 +31,16 @@ struct bus_link {
     kith_time until_us; /* of requests */
     kith_time
         end_us; /* for who waits longer than a request takes: the end of it all, KITH_NEVER; else 0 */
+    unsigned turn; /* which of the servers is tried first */
+    bool roams;    /* nothing is tied to the connection: another server may be asked at any time */
 };
 
 /* As the operator, by what the peer says; or as who $KITH_MESSAGES names: a folder with messages.nk,
  * messages-ca.pem and messages-servers. */
 int bus_open(struct bus_link *ret, struct kith *k);
+/* The same for who only makes requests: when a server is silent the next one is asked, beginning with `turn`. Servers
+ * of 2.9 that have read their accounts again do not pass on the answers of one that has restarted since. */
+int bus_open_roaming(struct bus_link *ret, struct kith *k, unsigned turn);
 void bus_close(struct bus_link *b);
 void bus_renew(struct bus_link *b); /* requests have their whole time again */
 
@@ -149,8 +158,9 @@ int bus_receive(struct kith *k);
 int bus_queue_retry(struct kith *k);
 int bus_grow(struct kith *k);
 int bus_topics_join(struct kith *k);
-int bus_topics_pass(struct kith *k); /* what the service BUS_TOPICS runs */
-int bus_serve(struct kith *k);       /* what the service kith-bus runs */
+int bus_topics_pass(struct kith *k);  /* what the service BUS_TOPICS runs */
+int bus_shovel_serve(struct kith *k); /* what the service kith-bridge runs */
+int bus_serve(struct kith *k);        /* what the service kith-bus runs */
 int bus_rule_apply(struct kith *k);
 int bus_rule_list(struct kith *k);
 int bus_rule_show(struct kith *k);

@@ -65,6 +65,8 @@ enum flag_id {
     FLAG_DRILL,
     FLAG_AUTO,
     FLAG_TOPICS,
+    FLAG_STREAMS,
+    FLAG_QUEUES,
     FLAG_SIZE,
     FLAG_AGE,
     FLAG_DEADLINE,

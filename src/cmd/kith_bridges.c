@@ -172,7 +172,12 @@ int kith_bridge_export(struct kith *k)
         !args_texts(&k->args, FLAG_KEYS, EXPORT_BRIDGE_KEYS_MAX, EXPORT_BRIDGE_KEYS_MAX_ITEMS,
                     &request.keys, &request.keys_n, &k->mem) ||
         !args_texts(&k->args, FLAG_TOPICS, EXPORT_BRIDGE_TOPICS_MAX, EXPORT_BRIDGE_TOPICS_MAX_ITEMS,
-                    &request.topics, &request.topics_n, &k->mem))
+                    &request.topics, &request.topics_n, &k->mem) ||
+        !args_texts(&k->args, FLAG_STREAMS, EXPORT_BRIDGE_STREAMS_MAX,
+                    EXPORT_BRIDGE_STREAMS_MAX_ITEMS, &request.streams, &request.streams_n,
+                    &k->mem) ||
+        !args_texts(&k->args, FLAG_QUEUES, EXPORT_BRIDGE_QUEUES_MAX, EXPORT_BRIDGE_QUEUES_MAX_ITEMS,
+                    &request.queues, &request.queues_n, &k->mem))
         return kith_usage(k, "these are too many, or too long");
     return ask_and_show(k, WIRE_EXPORT_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
 }

@@ -40,6 +40,9 @@ int kith_standby_new(struct kith *k)
     if (!args_texts(&k->args, FLAG_KEYS, PUT_REALM_KEYS_MAX, PUT_REALM_KEYS_MAX_ITEMS,
                     &request.keys, &request.keys_n, &k->mem))
         return kith_usage(k, "--keys: up to %d beginnings of keys", PUT_REALM_KEYS_MAX_ITEMS);
+    if (!args_texts(&k->args, FLAG_QUEUES, PUT_REALM_QUEUES_MAX, PUT_REALM_QUEUES_MAX_ITEMS,
+                    &request.queues, &request.queues_n, &k->mem))
+        return kith_usage(k, "--queues: up to %d names", PUT_REALM_QUEUES_MAX_ITEMS);
     request.third = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
     if (request.third.len > PUT_REALM_THIRD_MAX)
         return kith_usage(k, "--auto CLUSTER: as `kith bridges` shows it");

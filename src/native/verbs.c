@@ -99,6 +99,7 @@ const struct native_verb native_verbs[] = {
     NOT_HERE("messages join",
              "starts kith-bus, which is the command line's: apply the service kith-topics"),
     NOT_HERE("messages pass", "is what the service kith-topics runs"),
+    NOT_HERE("messages bridge", "is what the service kith-bridge runs"),
     NOT_HERE("send", "speaks with the message bus: any of its clients can"),
     NOT_HERE("receive", "speaks with the message bus: any of its clients can"),
     NOT_HERE("queue", "asks the message bus, as any of its clients can"),

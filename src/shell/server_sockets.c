@@ -76,7 +76,7 @@ static void *make_socket(struct server_sockets *d, enum socket_role which, const
         return sockets_server(d->ctx, ZMQ_PUB, keys, ZAP_PUB);
     void *socket = sockets_server(d->ctx, ZMQ_ROUTER, keys, ZAP_ROUTER);
     if (which == SOCKET_PROBE || which == SOCKET_GATEWAY) {
-        int64_t max = SOCKETS_MAX_PROBE_BYTES;
+        int64_t max = which == SOCKET_PROBE ? SOCKETS_MAX_PROBE_BYTES : SOCKETS_MAX_GATEWAY_BYTES;
         zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &max, sizeof max);
     }
     return socket;

@@ -9,11 +9,13 @@
 
 /* A message that is larger closes its connection. Answers to a hello carry the member list. */
 #define SOCKETS_MAX_PROBE_BYTES (1 << 20)
-#define SOCKETS_MAX_BYTES       (16 << 20)
-#define SOCKETS_HWM             256   /* frames inside libzmq; what waits longer waits in queue.h */
-#define SOCKETS_PUB_HWM         4096  /* to a subscriber that is slow; then it misses some */
-#define SOCKETS_BACKLOG         1024  /* connections not yet accepted: a cluster starts at once */
-#define SOCKETS_HANDSHAKE_MS    10000 /* whoever says nothing is cut off */
+/* The largest message of the message bus, and what is said with it. */
+#define SOCKETS_MAX_GATEWAY_BYTES ((1 << 20) + (128 << 10))
+#define SOCKETS_MAX_BYTES         (16 << 20)
+#define SOCKETS_HWM               256 /* frames inside libzmq; what waits longer waits in queue.h */
+#define SOCKETS_PUB_HWM           4096  /* to a subscriber that is slow; then it misses some */
+#define SOCKETS_BACKLOG           1024  /* connections not yet accepted: a cluster starts at once */
+#define SOCKETS_HANDSHAKE_MS      10000 /* whoever says nothing is cut off */
 /* Connections whose other end vanished silently are found by the kernel: ZeroMQ's own heartbeats wake both
  * ends of every connection, which was most of what an idle peer with many of them cost. */
 #define SOCKETS_KEEPALIVE_S       5 /* without traffic: ask */

@@ -24,6 +24,20 @@ static const struct schema_key match_keys[] = {
      .max = RESIDENCY_RULE_TOPICS_MAX,
      .offset = offsetof(struct residency_rule, topics),
      .offset_n = offsetof(struct residency_rule, topics_n)},
+    {.name = "streams",
+     .example = "streams: [CUSTOMERS]",
+     .type = SCHEMA_TEXTS,
+     .max_items = RESIDENCY_RULE_STREAMS_MAX_ITEMS,
+     .max = RESIDENCY_RULE_STREAMS_MAX,
+     .offset = offsetof(struct residency_rule, streams),
+     .offset_n = offsetof(struct residency_rule, streams_n)},
+    {.name = "queues",
+     .example = "queues: [mail]",
+     .type = SCHEMA_TEXTS,
+     .max_items = RESIDENCY_RULE_QUEUES_MAX_ITEMS,
+     .max = RESIDENCY_RULE_QUEUES_MAX,
+     .offset = offsetof(struct residency_rule, queues),
+     .offset_n = offsetof(struct residency_rule, queues_n)},
     {.name = "logs", .example = "services: [crm]", .type = SCHEMA_LATER},
 };
 static const struct schema match_schema = {"what a rule is about", "match.", match_keys,
@@ -64,7 +78,8 @@ static void read_rule(struct schema_context *c, const struct yaml_node *document
         return;
     }
     schema_read(c, &rule_schema, document, rule);
-    if (!rule->services_n && !rule->keys_n && !rule->topics_n)
+    if (!rule->services_n && !rule->keys_n && !rule->topics_n && !rule->streams_n &&
+        !rule->queues_n)
         spec_error(c->errors, document->at, "match says nothing: such as services: [crm]");
     for (uint32_t i = 0; i < *n; i++) {
         if (rule->name.len && bytes_equal(rules[i].name, rule->name))

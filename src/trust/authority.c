@@ -354,6 +354,8 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_END_BRIDGE:
     case WIRE_EXPORT_BRIDGE:
     case WIRE_PUT_RESIDENCY:
+    case WIRE_PLAN_PARCELS:
+    case WIRE_CARRY_PARCEL:
     case WIRE_GET_BUS:   /* it comes with a key */
     case WIRE_PUT_REALM: /* another cluster may say what runs here */
     case WIRE_DROP_REALM:

@@ -13,6 +13,8 @@ static const struct column bridge_items[] = {
     {.name = "cluster", .title = "CLUSTER", .wide = true, .field = "cluster"},
     {.name = "keys", .title = "KEYS READ THERE", .wide = true, .field = "keys"},
     {.name = "topics", .title = "TOPICS HEARD THERE", .wide = true, .field = "topics"},
+    {.name = "streams", .title = "STREAMS COPIED THERE", .wide = true, .field = "streams"},
+    {.name = "queues", .title = "QUEUES SENT TO FROM THERE", .wide = true, .field = "queues"},
     {.name = "place", .title = "PLACE", .wide = true, .field = "place"},
     {.name = "held", .title = "HELD BACK", .wide = true, .field = "held"},
     {.name = "why", .title = "WHY", .field = "why"},
@@ -31,6 +33,8 @@ static const struct column residency_items[] = {
     {.name = "services", .title = "SERVICES", .field = "services"},
     {.name = "keys", .title = "KEYS", .field = "keys"},
     {.name = "topics", .title = "TOPICS", .field = "topics"},
+    {.name = "streams", .title = "STREAMS", .field = "streams"},
+    {.name = "queues", .title = "QUEUES", .field = "queues"},
     {.name = "stay", .title = "STAY IN", .field = "stay"},
 };
 COLUMNS(residency, residency_rule);
@@ -43,6 +47,7 @@ static const struct column realm_items[] = {
     {.name = "since", .title = "SINCE", .field = "since_ms", .as = COLUMN_TIME},
     {.name = "services", .title = "SERVICES", .field = "services"},
     {.name = "keys", .title = "KEYS", .field = "keys"},
+    {.name = "queues", .title = "QUEUES", .field = "queues"},
     {.name = "why", .title = "WHY", .field = "why"},
     {.name = "auto", .title = "VOTES, TOO", .wide = true, .field = "third"},
     {.name = "drill", .title = "DRILL", .wide = true, .field = "drill"},

@@ -17,6 +17,7 @@
  * A cluster without bridges has no socket for them, and nothing here is ever due.
  */
 #include "control/bridges/bridge_work.h"
+#include "control/bridges/parcels.h"
 #include "control/bridges/probing.h"
 #include "control/bridges/reading.h"
 #include "control/bridges/realms.h"
@@ -52,6 +53,7 @@ struct bridges {                  /* a zeroed one is valid and empty */
     struct key_store *store; /* borrowed: who decides about votes */
     struct crossing_arrived arrived;
     struct reading reading;
+    struct parcels parcels;
     kith_time hellos_us;
     uint32_t hellos;
 };

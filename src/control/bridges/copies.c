@@ -139,6 +139,8 @@ void copies_make(struct copies *ret, const struct context *c, const struct turn 
                 ret->kept = true;
         }
     }
+    for (uint32_t i = 0; i < of->row.queues_n; i++) /* these go another way: parcels.h */
+        ret->kept = ret->kept || may_leave_messages_rule(of->row.queues[i], with, &rules).len;
     settle(ret);
     arena_deinit(&mem);
 }

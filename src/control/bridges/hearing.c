@@ -139,6 +139,9 @@ static void read_frame(struct bridges *b, const struct endpoint_set *ep, struct 
     case WIRE_BRIDGE_MESSAGES:
         crossing_heard(b, c, t, k, frame->payload);
         break;
+    case WIRE_BRIDGE_PARCEL:
+        parcels_heard(b, c, t, k, frame->payload);
+        break;
     case WIRE_BRIDGE_READ:
         reading_asked(t, k, frame->payload);
         break;

@@ -1,5 +1,6 @@
 #include "control/bridges/may_leave.h"
 
+#include "control/catalog/bus.h"
 #include "control/catalog/patterns.h"
 #include "control/catalog/realm_rows.h"
 
@@ -94,6 +95,30 @@ bool may_leave_key(struct bytes key, const struct bridge *to, const struct resid
     return prefixes_match(to->row.keys, to->row.keys_n, key) &&
            !bytes_starts(key, bytes_str(REALM_DRILL_KEYS)) &&
            may_leave_copy(/* service= */ (struct bytes){0}, key, to, rules);
+}
+
+/* Streams and queues share their names, so a rule holds whichever of the two it calls one. */
+struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
+                                     const struct residency_row *rules)
+{
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        const struct residency_rule *rule = &rules->rules[i];
+
+        if ((patterns_match(rule->streams, rule->streams_n, name) ||
+             patterns_match(rule->queues, rule->queues_n, name)) &&
+            !lets_go(rule, to->row.place))
+            return rule->name;
+    }
+    return (struct bytes){0};
+}
+
+bool may_leave_messages(struct bytes name, bool queue, const struct bridge *to,
+                        const struct residency_row *rules)
+{
+    return bus_stream_may_cross(name) &&
+           (queue ? patterns_match(to->row.queues, to->row.queues_n, name)
+                  : patterns_match(to->row.streams, to->row.streams_n, name)) &&
+           !may_leave_messages_rule(name, to, rules).len;
 }
 
 static void add_patterns(struct pattern **list, uint32_t *n, const struct bytes *texts,

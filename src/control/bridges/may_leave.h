@@ -26,6 +26,12 @@ bool may_leave_copy(struct bytes service, struct bytes key, const struct bridge 
 bool may_leave_by_file(const struct service_spec *spec, struct bytes bridge);
 /* Keys that the other cluster may read. */
 bool may_leave_key(struct bytes key, const struct bridge *to, const struct residency_row *rules);
+/* The residency rule that keeps a stream or queue of the message bus from that cluster; empty: none does. */
+struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
+                                     const struct residency_row *rules);
+/* One that this cluster exports there, as a queue or as a stream. */
+bool may_leave_messages(struct bytes name, bool queue, const struct bridge *to,
+                        const struct residency_row *rules);
 /* Of topics: looked up once for many messages. */
 struct leaving_topics { /* a zeroed one lets nothing go */
     struct pattern *out, *kept;

@@ -3,6 +3,7 @@
 #include "control/bridges/bridge_state.h"
 #include "control/bridges/drills.h"
 #include "control/bridges/realms.h"
+#include "control/catalog/bus.h"
 #include "control/catalog/leases.h"
 #include "control/catalog/patterns.h"
 #include "control/common/context.h"
@@ -66,6 +67,9 @@ static const char *overlap(const struct turn *t, const struct put_realm *request
         if (!both.len)
             both = common(prefixes_match, request->keys, request->keys_n, other.row.keys,
                           other.row.keys_n);
+        if (!both.len)
+            both = common(patterns_match, request->queues, request->queues_n, other.row.queues,
+                          other.row.queues_n);
         if (both.len)
             return arena_printf(mem, BYTES_FMT " belongs to the realm " BYTES_FMT " already",
                                 BYTES_ARG(both), BYTES_ARG(other.name));
@@ -86,11 +90,18 @@ static const char *refusal(const struct context *c, const struct turn *t,
     if (!bridge_rows_find(t, request->bridge, &with, mem) || ulid_is_zero(&with.row.cluster))
         return arena_printf(mem, "there is no bridge " BYTES_FMT ": see `kith bridges`",
                             BYTES_ARG(request->bridge));
-    if (!request->stands_by && !request->services_n && !request->keys_n)
-        return "say of what: --services, --keys, or both";
+    if (!request->stands_by && !request->services_n && !request->keys_n && !request->queues_n)
+        return "say of what: --services, --keys, --queues, or several of them";
     for (uint32_t i = 0; i < request->keys_n; i++) {
         if (!request->keys[i].len)
             return "--keys: how keys begin, such as shop/";
+    }
+    for (uint32_t i = 0; i < request->queues_n; i++) {
+        if (!bus_stream_may_cross(request->queues[i]))
+            return arena_printf(mem,
+                                "--queues " BYTES_FMT ": write the whole name of a queue that "
+                                "was made in this cluster with `kith queue new`",
+                                BYTES_ARG(request->queues[i]));
     }
     if (request->third.len && request->stands_by)
         return "the other cluster says who votes: --auto belongs to `kith standby new` there";
@@ -155,6 +166,8 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
         of.row.services_n = request.services_n;
         of.row.keys = request.keys;
         of.row.keys_n = request.keys_n;
+        of.row.queues = request.queues;
+        of.row.queues_n = request.queues_n;
         of.row.armed = of.row.armed && bytes_equal(of.row.third, request.third);
         of.row.lapsed = of.row.lapsed && of.row.armed;
         of.row.third = request.third;
@@ -332,6 +345,8 @@ void realm_answer(struct turn *t, const struct incoming *in)
                 .services_n = of.row.services_n,
                 .keys = of.row.keys,
                 .keys_n = of.row.keys_n,
+                .queues = of.row.queues,
+                .queues_n = of.row.queues_n,
                 .why = !of.row.why.len && of.row.kept ? bytes_str(KEPT) : of.row.why,
                 .third = of.row.third,
                 .drill = drills_told(&of.row, &mem),

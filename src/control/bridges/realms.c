@@ -125,8 +125,10 @@ static void follow(struct realm_work *w, struct context *c, struct turn *t, stru
     r->services_n = says->services_n;
     r->keys = says->keys;
     r->keys_n = says->keys_n;
+    r->queues = says->queues;
+    r->queues_n = says->queues_n;
     if (first && is_taken(w, c, t, of, with)) {
-        r->services_n = r->keys_n = 0;
+        r->services_n = r->keys_n = r->queues_n = 0;
         r->why = bytes_str("this cluster has services or keys of these names already: rename or "
                            "remove them, so that they are not mixed up");
         return;
@@ -163,6 +165,8 @@ static void hear(struct realm_work *w, struct context *c, struct turn *t, struct
         r->services_n = says->services_n;
         r->keys = says->keys;
         r->keys_n = says->keys_n;
+        r->queues = says->queues;
+        r->queues_n = says->queues_n;
         r->fence = says->fence > r->fence ? says->fence : r->fence;
         learn_third(t, r, says, mem);
     }
@@ -276,6 +280,8 @@ static void say(struct realm_work *w, struct turn *t, const struct realm *of,
                                 .services_n = of->row.services_n,
                                 .keys = of->row.keys,
                                 .keys_n = of->row.keys_n,
+                                .queues = of->row.queues,
+                                .queues_n = of->row.queues_n,
                                 .digest = w->copies.digest,
                                 .count = w->copies.count,
                                 .kept = w->copies.kept,

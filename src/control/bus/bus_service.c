@@ -164,3 +164,25 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors
     };
     open_ports(ret, doors);
 }
+
+/* It begins as root, whose the daemon's socket is, and is nobody soon. Two at a time would deliver twice. */
+void bus_service_fill_bridge(struct service_spec *ret)
+{
+    static const struct bytes words[] = {TEXT("kith-bus"), TEXT("messages"), TEXT("bridge")};
+    static const struct bytes wants[] = {TEXT(BUS_SERVICE)};
+
+    *ret = (struct service_spec){
+        .name = bytes_str(BUS_BRIDGE),
+        .count = 1,
+        .argv = words,
+        .argv_n = COUNT(words),
+        .user = bytes_str("root"),
+        .partition = PARTITION_QUORUM,
+        .wants = wants,
+        .wants_n = COUNT(wants),
+        .require = require,
+        .require_n = COUNT(require),
+        .restart = {.backoff_ms = backoff_ms, .backoff_ms_n = COUNT(backoff_ms), .per_ms = 600000},
+        .stop = {.grace_ms = 2000},
+    };
+}

@@ -7,7 +7,8 @@
 #include "control/control_internal.h"
 #include "control/placement/tags.h"
 
-#define AUTHOR "messages"
+#define AUTHOR       "messages"
+#define BRIDGE_AGAIN (3 * KITH_SEC)
 
 static bool carries(const struct member *host)
 {
@@ -57,17 +58,26 @@ static bool has_other_doors(const struct service_spec *is, unsigned doors)
     return false;
 }
 
-static void apply(struct control *c, struct turn *t, uint32_t servers, unsigned doors)
+static void apply(struct control *c, struct turn *t, const struct service_spec *spec)
 {
-    struct service_spec spec;
     struct buf payload = {0};
     struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
 
-    bus_service_fill(&spec, servers, doors);
-    apply_encode(&payload, &(struct apply){.specs = &spec, .specs_n = 1});
+    apply_encode(&payload, &(struct apply){.specs = spec, .specs_n = 1});
     in.payload = buf_bytes(&payload);
     command_apply(c, t, &in);
     buf_deinit(&payload);
+}
+
+static void start_bridge(struct bus_start *b, struct control *c, struct turn *t)
+{
+    struct service_spec spec;
+
+    if (t->now_us < b->bridge_us || !parcels_lack_service(&c->bridges.parcels, &c->context, t))
+        return;
+    b->bridge_us = t->now_us + BRIDGE_AGAIN;
+    bus_service_fill_bridge(&spec);
+    apply(c, t, &spec);
 }
 
 void bus_start_look(struct bus_start *b, struct control *c, struct turn *t)
@@ -77,6 +87,8 @@ void bus_start_look(struct bus_start *b, struct control *c, struct turn *t)
 
     unsigned doors = hosts ? find_doors(x) : 0;
 
+    if (c->bridges.links && !x->leaving && !x->halting)
+        start_bridge(b, c, t);
     if (hosts != b->hosts || doors != b->doors) {
         b->hosts = hosts;
         b->doors = doors;
@@ -90,5 +102,8 @@ void bus_start_look(struct bus_start *b, struct control *c, struct turn *t)
     if (s && !has_other_doors(is, doors))
         return;
     b->since_us = t->now_us; /* whatever comes of it */
-    apply(c, t, is ? is->count : hosts >= BUS_SERVERS ? BUS_SERVERS : 1, doors);
+    struct service_spec spec;
+
+    bus_service_fill(&spec, is ? is->count : hosts >= BUS_SERVERS ? BUS_SERVERS : 1, doors);
+    apply(c, t, &spec);
 }

@@ -1,8 +1,11 @@
 #include "control/catalog/bus.h"
 
+#include "base/subject.h"
 #include "control/catalog/function_text.h"
 #include "control/catalog/values.h"
 #include "trust/bus_keys.h"
+
+#include <string.h>
 
 #define SYSTEM "$SYS"
 
@@ -18,6 +21,13 @@ static const char *const stream_subjects[] = {
     "$JS.ACK.%.>",
     "$JS.FC.%.>",
 };
+
+bool bus_stream_may_cross(struct bytes name)
+{
+    return subject_is_stream(name) && !memchr(name.data, '@', name.len) &&
+           !bytes_equal_str(name, "DEAD") && !bytes_starts(name, bytes_str("KITH-")) &&
+           !bytes_starts(name, bytes_str("KV_KITH-"));
+}
 
 bool bus_value_known(const struct service_spec *spec, struct bytes what)
 {

@@ -19,12 +19,17 @@
 #define BUS_ALIVE       "kith.alive." /* subjects at which callers hear that somebody works for them */
 #define BUS_SERVICE     "kith-nats"
 #define BUS_HELPER      "kith-bus" /* the service that moves dead letters, and may do everything */
-#define BUS_RULE_HELPER "kith-rules" /* the one that runs rules about messages, likewise */
+#define BUS_RULE_HELPER "kith-rules"  /* the one that runs rules about messages, likewise */
+#define BUS_BRIDGE      "kith-bridge" /* the one that moves messages to and from other clusters */
 #define BUS_MQTT        "mqtt" /* ports of BUS_SERVICE, which has them only where they were asked for */
 #define BUS_WEBSOCKET   "websocket"
 #define BUS_OPERATOR    "$operator" /* a user that may do everything; no service is called so */
 
 struct values;
+
+/* Whether a stream or queue of this name can be exported at all. Those of Kith and of the servers cannot, since they
+ * hold messages of all others; nor can what came from another cluster, NAME@CLUSTER. */
+bool bus_stream_may_cross(struct bytes name);
 
 /* Whether a specification may have ${messages.WHAT} in it. */
 bool bus_value_known(const struct service_spec *spec, struct bytes what);

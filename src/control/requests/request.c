@@ -3,6 +3,8 @@
 #include "control/alerts/alert_requests.h"
 #include "control/bridges/ballot.h"
 #include "control/bridges/bridge_requests.h"
+#include "control/bridges/bridge_show.h"
+#include "control/bridges/parcel_plan.h"
 #include "control/bridges/realm_requests.h"
 #include "control/bridges/residency.h"
 #include "control/bus/bus_request.h"
@@ -267,6 +269,10 @@ static bool receive_peer(struct control *c, struct turn *t, const struct incomin
         if (allowed(t, in, AUTHORITY_GOSSIP, (struct bytes){0}))
             ballot_passed(&c->bridges, &c->context, t, in->payload);
         return true;
+    case WIRE_PASS_PARCEL:
+        if (allowed(t, in, AUTHORITY_GOSSIP, (struct bytes){0}))
+            parcels_passed(&c->bridges, &c->context, t, in->payload);
+        return true;
     case WIRE_CLAIM_BRIDGE:
         if (allowed(t, in, AUTHORITY_GOSSIP, (struct bytes){0}))
             joining_receive(&c->store, &c->context, t, in);
@@ -355,7 +361,8 @@ static bool receive_bridges(struct control *c, struct turn *t, const struct inco
 
     if (kind != WIRE_GET_BRIDGES && kind != WIRE_INVITE_BRIDGE && kind != WIRE_JOIN_BRIDGE &&
         kind != WIRE_END_BRIDGE && kind != WIRE_PROBE_BRIDGE && kind != WIRE_GET_RESIDENCY &&
-        kind != WIRE_PUT_RESIDENCY && kind != WIRE_EXPORT_BRIDGE && kind != WIRE_READ_ABROAD)
+        kind != WIRE_PUT_RESIDENCY && kind != WIRE_EXPORT_BRIDGE && kind != WIRE_READ_ABROAD &&
+        kind != WIRE_PLAN_PARCELS && kind != WIRE_CARRY_PARCEL)
         return false;
     if (!allowed(t, in, authority_verb_of(kind), (struct bytes){0}))
         ; /* and it was told so */
@@ -371,6 +378,10 @@ static bool receive_bridges(struct control *c, struct turn *t, const struct inco
         probing_ask(&c->bridges, &c->store, &c->context, t, in, /* forwarded= */ false);
     else if (kind == WIRE_READ_ABROAD)
         reading_ask(&c->bridges, &c->store, &c->context, t, in, /* forwarded= */ false);
+    else if (kind == WIRE_PLAN_PARCELS)
+        parcel_plan_answer(&c->bridges.parcels, &c->context, t, in);
+    else if (kind == WIRE_CARRY_PARCEL)
+        parcels_carry(&c->bridges, &c->context, t, in);
     else if (kind == WIRE_EXPORT_BRIDGE)
         bridge_export(&c->context, t, in);
     else if (kind == WIRE_GET_RESIDENCY)

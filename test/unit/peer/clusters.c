@@ -450,7 +450,7 @@ void clusters_cut(struct clusters *w, unsigned a, unsigned b, bool on)
 
 /* ---- people ---- */
 
-void clusters_ask(struct clusters *w, unsigned at, enum wire_kind kind, const struct buf *payload)
+void clusters_tell(struct clusters *w, unsigned at, enum wire_kind kind, const struct buf *payload)
 {
     struct post human = {.self = {.b = {9}}, .boot = {.b = {9}}};
     struct effects asked = {0};
@@ -465,6 +465,11 @@ void clusters_ask(struct clusters *w, unsigned at, enum wire_kind kind, const st
 
     step(w, at, &event);
     effects_deinit(&asked);
+}
+
+void clusters_ask(struct clusters *w, unsigned at, enum wire_kind kind, const struct buf *payload)
+{
+    clusters_tell(w, at, kind, payload);
     for (int i = 0; i < 5000 && !w->all[at].reply_kind; i++)
         clusters_run(w, KITH_MS);
     assert_int_not_equal(w->all[at].reply_kind, 0);

@@ -74,6 +74,8 @@ void clusters_cut(struct clusters *w, unsigned a, unsigned b, bool on);
 
 /* As a person at its socket. */
 void clusters_ask(struct clusters *w, unsigned at, enum wire_kind kind, const struct buf *payload);
+/* The same without waiting for an answer. */
+void clusters_tell(struct clusters *w, unsigned at, enum wire_kind kind, const struct buf *payload);
 
 /* A token that lets one cluster in, to be called `name` here; and whoever uses it. */
 void clusters_invite(struct clusters *w, unsigned at, const char *name, const char *exports,
