@@ -1583,6 +1583,76 @@ paths:
       security:
       - token: []
       - consul: []
+  /issuers:
+    get:
+      operationId: issuers
+      tags: [access]
+      summary: The issuers of OpenID Connect that are believed.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/Issuer'}}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /issuers/{issuer}:
+    parameters:
+    - {name: issuer, in: path, required: true, schema: {type: string}}
+    delete:
+      operationId: dropIssuer
+      tags: [access]
+      summary: Believe an issuer no longer, and revoke the tokens that it gave.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /login:
+    get:
+      operationId: waysIn
+      tags: [access]
+      summary: Where one can log in. Anybody may ask.
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/Issuer'}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: login
+      tags: [access]
+      summary: A token for an ID token of an issuer. This answer alone has its secret.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                issuer: {type: string, description: Its name; not needed where there is only one.}
+                id_token: {type: string}
+              required: [id_token]
+              additionalProperties: false
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Token'}
+        default: {$ref: '#/components/responses/Error'}
   /tokens:
     get:
       operationId: tokens
@@ -3013,6 +3083,14 @@ components:
         description: {type: string}
       required: [name, rules]
       additionalProperties: false
+    Issuer:
+      type: object
+      properties:
+        name: {type: string}
+        url: {type: string}
+        client: {type: string}
+        scopes: {type: array, items: {type: string}}
+      required: [name, url, client]
     Token:
       type: object
       properties:

@@ -8,6 +8,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import procfs  # noqa: E402
 import up  # noqa: E402
+from bench_access import access  # noqa: E402
 from bench_bridge import bridge  # noqa: E402
 from bench_checks import checks  # noqa: E402
 from bench_containers import containers  # noqa: E402
@@ -66,7 +67,7 @@ def compare_membership(options):
 
 BENCHES = {"failover": of_kith(failover, 5), "membership": compare_membership, "idle": of_kith(idle, 3),
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
-           "http": http, "flags": flags, "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
+           "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": of_kith(messages, 5),
            "released": of_kith(released, 7), "rules": rules, "graph": graph}
 

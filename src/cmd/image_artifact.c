@@ -1,10 +1,9 @@
 #include "cmd/image_artifact.h"
 
 #include "base/relpath.h"
+#include "cmd/curl_calls.h"
 #include "shell/images.h"
 
-#include <curl/curl.h>
-#include <dlfcn.h>
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -50,34 +49,6 @@ static bool ends(const char *name, const char *const *endings)
 
 /* ---- getting it ---- */
 
-/* Functions of libcurl.so.4, with the types that its header declares. */
-struct calls {
-    void *library; /* for as long as this process lives */
-    __typeof__(&curl_easy_init) init;
-    __typeof__(&(curl_easy_setopt)) set;
-    __typeof__(&curl_easy_perform) perform;
-    __typeof__(&(curl_easy_getinfo)) get;
-    __typeof__(&curl_easy_strerror) text;
-    __typeof__(&curl_easy_cleanup) cleanup;
-    __typeof__(&curl_global_cleanup) end;
-};
-
-static bool load(struct calls *c)
-{
-    c->library = dlopen("libcurl.so.4", RTLD_LAZY | RTLD_LOCAL);
-    if (c->library == NULL)
-        return false;
-    *(void **)&c->init = dlsym(c->library, "curl_easy_init");
-    *(void **)&c->set = dlsym(c->library, "curl_easy_setopt");
-    *(void **)&c->perform = dlsym(c->library, "curl_easy_perform");
-    *(void **)&c->get = dlsym(c->library, "curl_easy_getinfo");
-    *(void **)&c->text = dlsym(c->library, "curl_easy_strerror");
-    *(void **)&c->cleanup = dlsym(c->library, "curl_easy_cleanup");
-    *(void **)&c->end = dlsym(c->library, "curl_global_cleanup");
-    return c->init != NULL && c->set != NULL && c->perform != NULL && c->get != NULL &&
-           c->text != NULL && c->cleanup != NULL && c->end != NULL;
-}
-
 static int judge(CURLcode code, long status)
 {
     switch (code) {
@@ -104,9 +75,9 @@ static int judge(CURLcode code, long status)
 int artifact_get(const char *url, const char *file)
 {
     char why[CURL_ERROR_SIZE] = "";
-    struct calls c;
+    struct curl_easy_calls c;
     long status = 0;
-    if (!load(&c)) {
+    if (!curl_calls_load(&c)) {
         fputs("libcurl.so.4 cannot be loaded: install libcurl4\n", stderr);
         return FETCH_ELSEWHERE;
     }

@@ -38,7 +38,8 @@ const struct verb_group verb_groups[] = {
     {"Functions", {"functions", "functions openapi", "call", "call many", "functions serve"}},
     {"Who may do what",
      {"login", "logout", "whoami", "can", "role list", "role show", "role apply", "role rm",
-      "token create", "token list", "token revoke", "cluster init", "token new", "key new"}},
+      "issuer list", "issuer apply", "issuer rm", "token create", "token list", "token revoke",
+      "cluster init", "token new", "key new"}},
     {"More", {NULL}},
 };
 const size_t verb_groups_n = sizeof(verb_groups) / sizeof(verb_groups[0]);

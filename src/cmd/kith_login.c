@@ -3,6 +3,7 @@
 
 #include "cmd/kith_ask.h"
 #include "cmd/kith_folder.h"
+#include "cmd/oidc.h"
 #include "store/file.h"
 #include "wire/gen/access.h"
 
@@ -10,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define BROWSER_MS (5 * 60 * 1000) /* how long a person may take to log in */
 
 /* As it was pasted, or printed into a file. */
 static void trim(struct buf *text)
@@ -75,10 +78,26 @@ static int read_given(const char *path, struct buf *ret)
     return KITH_DONE;
 }
 
+static int write_kept(struct kith *k, struct buf *token)
+{
+    struct buf path = {0};
+
+    if (!folder_path(k, &path, LOGIN_FILE))
+        return kith_failed(
+            "there is no home folder: name the operator's folder with --dir or KITH_DIR");
+    k->args.given |= FLAG_BIT(FLAG_FORCE); /* it takes the place of the login before */
+    buf_byte(token, '\n');
+    int status = folder_write(k, buf_cstr(&path), buf_bytes(token));
+
+    buf_deinit(&path);
+    if (status == KITH_DONE && getenv("KITH_TOKEN"))
+        kith_tell("$KITH_TOKEN is set, and comes before this login");
+    return status;
+}
+
 /* It is kept once a peer has taken it. */
 static int keep(struct kith *k, struct buf *token)
 {
-    struct buf path = {0};
     int status;
 
     k->token = buf_cstr(token);
@@ -88,22 +107,89 @@ static int keep(struct kith *k, struct buf *token)
     k->token = NULL;
     if (!who)
         return status;
-    if (!folder_path(k, &path, LOGIN_FILE))
-        return kith_failed(
-            "there is no home folder: name the operator's folder with --dir or KITH_DIR");
-    k->args.given |= FLAG_BIT(FLAG_FORCE); /* it takes the place of the login before */
-    buf_byte(token, '\n');
-    status = folder_write(k, buf_cstr(&path), buf_bytes(token));
-    buf_deinit(&path);
-    if (status == KITH_DONE && getenv("KITH_TOKEN"))
-        kith_tell("$KITH_TOKEN is set, and comes before this login");
+    status = write_kept(k, token);
     return status == KITH_DONE ? kith_show_identity(k, who) : status;
+}
+
+/* NULL: there is no such one, which has been said. */
+static const json_t *choose_issuer(const json_t *all, const char *name)
+{
+    size_t n = json_array_size(all);
+    struct buf names = {0};
+
+    for (size_t i = 0; i < n; i++)
+        if (name ? strcmp(name, oidc_text(json_array_get(all, i), "name")) == 0 : n == 1)
+            return json_array_get(all, i);
+    for (size_t i = 0; i < n; i++)
+        buf_printf(&names, " %s", oidc_text(json_array_get(all, i), "name"));
+    if (n)
+        kith_tell("name one of this cluster's issuers behind the URL:%s", buf_cstr(&names));
+    else
+        kith_tell("this cluster believes no issuer: an admin adds one with `kith issuer apply`");
+    buf_deinit(&names);
+    return NULL;
+}
+
+static int trade(struct kith *k, const char *url, const json_t *issuer, struct buf *proof)
+{
+    json_t *request =
+        json_pack("{ss ss}", "issuer", oidc_text(issuer, "name"), "id_token", buf_cstr(proof));
+    char *body = json_dumps(request, JSON_COMPACT);
+    json_t *given = body ? oidc_fetch(url, body) : NULL;
+    const json_t *roles = json_object_get(given, "roles");
+    struct buf token = {0}, said = {0};
+
+    buf_str(&token, oidc_text(given, "token"));
+    int status = token.len ? write_kept(k, &token)
+                 : given   ? kith_failed("%s has given no token", url)
+                           : KITH_FAILED;
+
+    for (size_t i = 0; i < json_array_size(roles); i++)
+        if (json_is_string(json_array_get(roles, i)))
+            buf_printf(&said, "%s%s", i ? ", " : "", json_string_value(json_array_get(roles, i)));
+    if (status == KITH_DONE)
+        kith_tell("you are logged in as %s, with the roles %s", oidc_text(given, "name"),
+                  buf_cstr(&said));
+    keys_wipe(token.data, token.len);
+    buf_deinit(&token);
+    buf_deinit(&said);
+    json_decref(given);
+    free(body);
+    json_decref(request);
+    return status;
+}
+
+static int by_issuer(struct kith *k, const char *peer)
+{
+    struct buf url = {0}, proof = {0};
+    int status = KITH_FAILED;
+
+    buf_str(&url, peer);
+    while (url.data[url.len - 1] == '/')
+        url.len--;
+    buf_str(&url, "/api/v1/login");
+    json_t *all = oidc_fetch(buf_cstr(&url), /* body= */ NULL);
+    const json_t *issuer = all ? choose_issuer(all, kith_word(k, 1)) : NULL;
+
+    if (issuer && oidc_log_in(issuer, ask_timeout_ms(k, BROWSER_MS), &proof) == KITH_DONE)
+        status = trade(k, buf_cstr(&url), issuer, &proof);
+    json_decref(all);
+    keys_wipe(proof.data, proof.len);
+    buf_deinit(&proof);
+    buf_deinit(&url);
+    return status;
 }
 
 int kith_login(struct kith *k)
 {
     const char *from = kith_word(k, 0) ? kith_word(k, 0) : "-";
     struct buf token = {0};
+
+    if (strstr(from, "://"))
+        return by_issuer(k, from);
+    if (kith_word(k, 1))
+        return kith_failed(
+            "an issuer is named behind the URL of a peer, which begins with https://");
     int status = read_given(from, &token);
 
     if (status == KITH_DONE)

@@ -6,8 +6,8 @@ void consul_no_acl(struct exchange *x)
 {
     /* As Consul without ACLs, which its clients know. */
     answer_error(x, 401, "not_allowed",
-                 "ACL support disabled: who may change things is told by the "
-                 "token of this peer");
+                 "ACL support disabled for this: Kith has tokens, policies, roles and login, and "
+                 "`kith issuer apply` for auth methods");
 }
 
 static const struct {

@@ -1,5 +1,6 @@
 #include "consul/consul_routes.h"
 
+#include "consul/acl.h"
 #include "consul/consul.h"
 
 #define METHODS_ALL (METHOD_GET | METHOD_PUT | METHOD_POST | METHOD_DELETE)
@@ -61,6 +62,28 @@ static const struct route routes[] = {
     {METHOD_GET, ROUTE_READS, "/v1/session/info/:", consul_session_info},
     {METHOD_GET, ROUTE_READS, "/v1/session/node/:", consul_session_node},
     {METHOD_GET, ROUTE_READS, "/v1/session/list", consul_session_list},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/acl/bootstrap", acl_bootstrap},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/tokens", acl_token_list},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/acl/token", acl_token_create},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/token/self", acl_token_self},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/token/:", acl_token_get},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/acl/token/:", acl_token_update},
+    {METHOD_DELETE, ROUTE_CHANGES, "/v1/acl/token/:", acl_token_delete},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/acl/token/:/clone", acl_token_clone},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/policies", acl_list},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/acl/policy", acl_put},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/policy/name/:", acl_get_named},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/policy/:", acl_get},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/acl/policy/:", acl_put},
+    {METHOD_DELETE, ROUTE_CHANGES, "/v1/acl/policy/:", acl_delete},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/roles", acl_list},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/acl/role", acl_put},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/role/name/:", acl_get_named},
+    {METHOD_GET, ROUTE_SECRETS, "/v1/acl/role/:", acl_get},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/acl/role/:", acl_put},
+    {METHOD_DELETE, ROUTE_CHANGES, "/v1/acl/role/:", acl_delete},
+    {METHOD_POST, ROUTE_OPEN, "/v1/acl/login", acl_login},
+    {METHOD_POST, ROUTE_CHANGES, "/v1/acl/logout", acl_logout},
     {METHODS_ALL, ROUTE_READS, "/v1/acl/*", consul_no_acl},
     {METHOD_GET, ROUTE_READS, "/v1/query", consul_query_list},
     {METHOD_POST, ROUTE_CHANGES, "/v1/query", consul_query_create},

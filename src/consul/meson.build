@@ -3,7 +3,7 @@ kith_consul_deps = [kith_http_dep, kith_shell_dep, kith_store_dep, kith_spec_dep
 kith_consul = static_library(
     'kith_consul',
     files(
-        'abroad.c', 'absent.c', 'agent.c', 'body.c', 'catalog.c', 'check.c', 'consul_event.c', 'filter.c', 'filter_match.c', 'foreign.c',
+        'abroad.c', 'absent.c', 'acl.c', 'acl_roles.c', 'acl_tokens.c', 'policy.c', 'agent.c', 'body.c', 'catalog.c', 'check.c', 'consul_event.c', 'filter.c', 'filter_match.c', 'foreign.c',
         'consul_json.c', 'consul_keys.c', 'keys_body.c', 'kv.c', 'consul_local.c', 'member.c', 'monitor.c', 'plan_body.c', 'query.c', 'query_body.c', 'traits.c', 'consul_routes.c', 'self.c', 'session.c', 'shape.c', 'state.c',
         'txn.c', 'wanted.c', 'write.c',
     ),

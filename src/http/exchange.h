@@ -56,6 +56,8 @@ struct hub { /* what all exchanges share; the HTTP thread's */
     struct messages *messages;        /* streams of them (messages.h) */
     struct happenings *happenings;    /* what happens (happenings.h) */
     struct rolebook rolebook;         /* as the peer tells it */
+    struct resource roles;            /* changes with it */
+    struct token_bucket logins;       /* ID tokens that may be checked */
     bool rolebook_due;                /* it has not told all of it yet */
     struct authority_subject subject; /* of the exchange that is looked at (rights.h) */
     struct token_bucket told;         /* of the refusals that the peer hears of */

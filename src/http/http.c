@@ -246,6 +246,8 @@ static void take_rolebook(struct hub *hub, const struct effect_keys *e)
     for (uint32_t i = 0; i < e->access_n; i++)
         rolebook_take(&hub->rolebook, (enum table_id)e->access[i].table, e->access[i].key,
                       e->access[i].value);
+    if (e->access_n || !hub->roles.index)
+        directory_change(&hub->directory, &hub->roles);
     if (e->whole || e->keys_n || e->sessions_n)
         hub->rolebook_due = false;
 }

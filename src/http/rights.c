@@ -58,9 +58,14 @@ static void by_session(struct exchange *x)
         x->as = EXCHANGE_HOLDER;
 }
 
+struct bytes rights_token(const struct exchange *x)
+{
+    return x->token.len ? x->token : target_get(&x->target, "token");
+}
+
 int rights_identify(struct exchange *x)
 {
-    struct bytes token = x->token.len ? x->token : target_get(&x->target, "token");
+    struct bytes token = rights_token(x);
 
     if (token.len)
         by_token(x, token);
@@ -161,7 +166,28 @@ void rights_refuse_token(struct exchange *x, enum bearer_problem problem)
                  x->stray ? NEEDS_TOKEN : why);
 }
 
+void rights_refuse_login(struct exchange *x, const char *why)
+{
+    tell_peer(x, /* who= */ NULL,
+              (struct access_decision){.why = bytes_str(why), .bad_token = true});
+    answer_error(x, 403, "not_allowed", "%s", why);
+}
+
 /* ---- whether he may ---- */
+
+bool rights_may_sign_in(struct exchange *x)
+{
+    if (x->from_page)
+        answer_error(x, 403, "not_allowed", "pages of other sites sign nobody in");
+    else if (!x->from_here && !x->secure)
+        answer_error(
+            x, 403, "not_allowed",
+            "from another host one signs in by TLS only: the token would go over the network in "
+            "the clear");
+    else
+        return true;
+    return false;
+}
 
 /* Without a token, and without a role for those who have none. */
 static bool is_for_guests(const struct exchange *x)

@@ -50,6 +50,12 @@ bool rights_need(struct exchange *x, enum access_right right, struct access_obje
 /* For an item of a list. False: it is to be left out, and the answer will say that something was. */
 bool rights_show(struct exchange *x, enum access_right right, enum object_kind kind,
                  struct bytes name);
+/* What he has brought, but for a cookie. */
+struct bytes rights_token(const struct exchange *x);
+/* Whether a secret may be taken from him where he is. False: the answer is that it may not. */
+bool rights_may_sign_in(struct exchange *x);
+/* The answer is that he gets no token. */
+void rights_refuse_login(struct exchange *x, const char *why);
 /* Of an open route: he is the holder of this token from now on, if it is good. */
 enum bearer_problem rights_sign_in(struct exchange *x, struct bytes token);
 

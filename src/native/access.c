@@ -1,4 +1,5 @@
 /* Kith's own API: who may do what (docs/access.md). */
+#include "http/login.h"
 #include "native/native.h"
 #include "native/native_ask.h"
 #include "spec/role_file.h"
@@ -146,4 +147,56 @@ void native_revoke_token(struct exchange *x)
     struct bytes which = x->match.args_n ? x->match.args[0] : (struct bytes){0};
 
     native_ask(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){.token = which}, native_one);
+}
+
+/* ---- single sign-on ---- */
+
+void native_issuers(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_LOGINS, &(struct get_logins){0}, list_by_name);
+}
+
+void native_drop_issuer(struct exchange *x)
+{
+    struct put_login request = {.login = {.name = x->match.args[0]}, .drop = true};
+
+    native_ask(x, WIRE_PUT_LOGIN, &request, native_one);
+}
+
+static json_t *text_of(struct bytes text)
+{
+    return json_stringn(text.len ? (const char *)text.data : "", text.len);
+}
+
+/* For anybody: it is what a browser is sent to the issuer with. */
+void native_ways_in(struct exchange *x)
+{
+    json_t *all = json_array();
+
+    for (const struct rolebook_entry *e = rolebook_first(&x->hub->rolebook, TABLE_ID_LOGIN); e;
+         e = rolebook_next(e)) {
+        json_t *scopes = json_array();
+
+        for (uint32_t i = 0; i < e->login.scopes_n; i++)
+            json_array_append_new(scopes, text_of(e->login.scopes[i]));
+        json_array_append_new(all, json_pack("{so so so so}", "name", text_of(e->login.name), "url",
+                                             text_of(e->login.issuer), "client",
+                                             text_of(e->login.client), "scopes", scopes));
+    }
+    native_answer(x, 200, all);
+}
+
+void native_login(struct exchange *x)
+{
+    json_t *body = native_body(x);
+    const char *issuer = "", *proof;
+    struct put_token request;
+
+    if (!body)
+        return;
+    if (json_unpack(body, "{s?s ss !}", "issuer", &issuer, "id_token", &proof) != 0)
+        answer_error(x, 400, "bad_request", "a login has an id_token, and may name its issuer");
+    else if (login_check(x, bytes_str(issuer), bytes_str(proof), &request))
+        native_give_token(x, &request);
+    json_decref(body);
 }

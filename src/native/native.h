@@ -72,6 +72,10 @@ void native_drop_role(struct exchange *x);
 void native_tokens(struct exchange *x);
 void native_create_token(struct exchange *x);
 void native_revoke_token(struct exchange *x);
+void native_issuers(struct exchange *x);
+void native_drop_issuer(struct exchange *x);
+void native_ways_in(struct exchange *x);
+void native_login(struct exchange *x);
 
 void native_heals(struct exchange *x); /* `all` */
 void native_heal_on(struct exchange *x);

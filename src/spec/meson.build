@@ -19,6 +19,7 @@ kith_spec = static_library(
         'encoding.c', 'errors.c',
         'spec_load.c',
         'file_keys.c', 'flag_file.c', 'flag_text.c', 'function_keys.c', 'secret_keys.c',
+        'issuer_file.c',
         'job_keys.c',
         'mesh_keys.c',
         'scenario.c',

@@ -121,25 +121,11 @@ static struct bytes token_of(const struct exchange *x)
     return token;
 }
 
-static bool is_refused(struct exchange *x)
-{
-    if (x->from_page)
-        answer_error(x, 403, "not_allowed", "pages of other sites sign nobody in");
-    else if (!x->from_here && !x->secure)
-        answer_error(
-            x, 403, "not_allowed",
-            "from another host one signs in by TLS only: the token would go over the network in "
-            "the clear");
-    else
-        return false;
-    return true;
-}
-
 static void sign_in(struct exchange *x)
 {
     struct buf value = {0};
 
-    if (is_refused(x))
+    if (!rights_may_sign_in(x))
         return;
     enum bearer_problem problem = rights_sign_in(x, token_of(x));
 
@@ -163,7 +149,7 @@ static void sign_in(struct exchange *x)
 
 static void sign_out(struct exchange *x)
 {
-    if (is_refused(x))
+    if (!rights_may_sign_in(x))
         return;
     answer_json(x);
     buf_str(&x->answer.body, "{}");

@@ -20,6 +20,16 @@ executable(
 )
 
 executable(
+    'bench-access',
+    'bench_access.c',
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: [kith_trust_dep],
+    build_by_default: false,
+)
+
+executable(
     'bench-flags',
     'bench_flags.c',
     implicit_include_directories: false,

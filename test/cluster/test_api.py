@@ -672,6 +672,8 @@ def roles_and_tokens(cluster):
     expect("revoked", call(peer, "DELETE", "/tokens/two")[0], 200)
     expect("none is left", get(peer, "/tokens"), [])
     expect("removed", call(peer, "DELETE", "/roles/ci")[0], 200)
+    expect("no issuer", (get(peer, "/issuers"), get(peer, "/login"), call(peer, "DELETE", "/issuers/company")[0]), ([], [], 404))
+    expect("so no login", call(peer, "POST", "/login", {"id_token": "a.b.c"})[0], 403)
 
 
 def the_rest_of_the_document_was_asked(cluster):

@@ -271,7 +271,7 @@ def what_is_absent_says_why(cluster):
     for path in ABSENT:
         status, _, text = ask(cluster.peers[0], "GET", "/v1/" + path, None)
         expect(path, (status, len(text) > 20), (501, True))
-    expect("ACLs", ask(cluster.peers[0], "GET", "/v1/acl/tokens", None)[0], 401)
+    expect("ACLs", ask(cluster.peers[0], "GET", "/v1/acl/auth-methods", None)[0], 401)
     expect("another datacenter", ask(cluster.peers[0], "GET", "/v1/catalog/nodes?dc=mars", None)[::2], (500, "No path to datacenter"))
 
 

@@ -510,13 +510,41 @@ def what_services_say_is_odd(cluster, b):
     well(b)
 
 
+def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
+    """One service with its buttons, one without, the others not at all; revoked, he is signed out."""
+    peer = cluster.peers[0]
+    path = os.path.join(cluster.folder, "role.yaml")
+    with open(path, "w", encoding="utf-8") as file:
+        file.write("role: front\nrules: [{may: run, on: 'service:web'}, {may: see, on: 'service:api'}]\n")
+    peer.kith("role", "apply", path)
+    b.look(1440)
+    b.open("about:blank")
+    b.open(ui(peer, "#token=" + peer.kith("token", "create", "ada", "--role", "front").strip()))
+    b.sees("Sign out")
+    for page, word, changes in (("services", "web", None), ("services/web", "Instances", True), ("services/api", "Instances", False)):
+        b.open(ui(peer, page))
+        b.sees(word)
+        b.sees("ada")
+        if "KITH_SHOTS" in os.environ:
+            b.shot(os.path.join(os.environ["KITH_SHOTS"], "holder-%s.png" % page.replace("/", "-")))
+        if changes is None:
+            expect("what he may not see", "store" in b.text(), False)
+        else:
+            eventually("its buttons", lambda changes=changes: (("button", "Restart") in b.tree()) == changes)
+    peer.kith("token", "revoke", "ada")
+    b.open(ui(peer))
+    b.sees("Sign in")
+    b.problems()  # of what was refused
+    open_signed_in(b, peer)
+
+
 STORY = (
     the_first_view_is_small_and_says_that_all_is_well, an_operator_finds_and_mends_by_mouse, and_by_keys_alone,
     it_speaks_to_a_screen_reader_and_stands_still, what_stays_in_sight_is_not_drawn_anew, alerts_are_looked_after_and_silenced,
     rules_are_changed_and_receivers_kept, an_operator_drains_a_host_by_keys_alone,
     a_specification_is_changed_with_the_difference_in_sight, an_instance_tells_how_its_checks_went, far_hosts_are_on_a_map,
     settings_follow_a_person, what_services_say_is_odd, every_page_fits_and_is_for_everybody, another_site_changes_and_reads_nothing,
-    a_peer_that_is_away_and_comes_back)
+    a_peer_that_is_away_and_comes_back, a_holder_is_shown_what_he_may_see_and_do)
 
 
 def main():

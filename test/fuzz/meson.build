@@ -9,6 +9,7 @@ fuzz_targets += {'trust': [kith_trust_dep]}
 fuzz_targets += {'mesh': [kith_mesh_dep]}
 fuzz_targets += {'topic': [kith_gossip_dep]}
 fuzz_targets += {'http': [kith_consul_dep, kith_native_dep, kith_web_dep]}
+fuzz_targets += {'access': [kith_consul_dep, kith_native_dep, kith_web_dep]}
 fuzz_targets += {'dns': [kith_dns_dep]}
 fuzz_targets += {'history': [kith_history_dep]}
 fuzz_targets += {'profile': [kith_profiler_show_dep, kith_base_dep]}

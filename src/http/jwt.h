@@ -1,0 +1,22 @@
+#ifndef KITH_HTTP_JWT_H
+#define KITH_HTTP_JWT_H
+/*
+ * An ID token of OpenID Connect, checked without asking anybody: by the keys that the cluster holds of its issuer.
+ * Sources: RFC 7515, 7517, 7518, 7519 and 8037; OpenID Connect Core 1.0, 3.1.3.7.
+ *
+ * Taken are signatures by RSA of 2048 bits and more (RS256, RS384, RS512, PS256), ES256, ES384 and Ed25519. The token
+ * names its algorithm, but only a key of that kind is tried; keys and addresses of keys that it brings itself are not
+ * looked at.
+ */
+#include "base/time.h"
+#include "wire/gen/access.h"
+
+#include <jansson.h>
+
+#define JWT_LEEWAY_S 60 /* by which the issuer's clock may differ */
+
+/* Its claims, the caller's to give back. NULL: *ret_why says why it does not count (static). */
+json_t *jwt_check(struct bytes text, const struct login_row *issuer, kith_time wall_us,
+                  const char **ret_why);
+
+#endif

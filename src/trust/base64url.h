@@ -1,0 +1,10 @@
+#ifndef KITH_TRUST_BASE64URL_H
+#define KITH_TRUST_BASE64URL_H
+/* Bytes as text that can stand in a URL: RFC 4648, section 5, without padding. Both append. */
+#include "base/buf.h"
+
+void base64url_print(struct buf *out, struct bytes bytes);
+/* False: it is no such text, and nothing was appended. */
+bool base64url_read(struct buf *out, struct bytes text);
+
+#endif
