@@ -73,8 +73,11 @@ def room(rows: Rows, h1: Peer, rounds: int) -> None:
         time.sleep(1.5)  # the decider learns of pools once a second
         began = time.monotonic()
         apply(h1, pool(f"shop{number}", 1, more=large))
+        wait("one has ended", lambda: len([i for i in http(h1, "GET", "/api/v1/instances?service=full")
+                                           if i["state"] in ("running", "stopping")]) < 6, PATIENCE_S)
+        rows.add("room", "full hosts: apply to a node's end", "s", time.monotonic() - began, must=1)
         wait("it runs", lambda: services(h1)[f"shop{number}"]["running"], PATIENCE_S)
-        rows.add("room", "full hosts: apply to running", "s", time.monotonic() - began, must=1)
+        rows.add("room", "full hosts: apply to running", "s", time.monotonic() - began)
         wait("the pool is scaled up again", lambda: services(h1)["full"]["count"] == 6, PATIENCE_S)
         http(h1, "DELETE", f"/api/v1/services/shop{number}")
     http(h1, "DELETE", "/api/v1/services/full")
@@ -98,7 +101,8 @@ def latency(rows: Rows, h1: Peer, rounds: int) -> None:
     with open(os.path.join(h1.cluster.folder, "web.py"), "w", encoding="ascii") as file:
         file.write(WEB)
     apply(h1, f"service: web\nrun: {{exec: [/usr/bin/python3, {file.name}, '${{addr}}', '${{port.udp}}']}}\nports: {{udp: auto}}\n---\n"
-          "service: busy\ncount: 0\nrun: {exec: [timeout, '600', sh, -c, 'while :; do :; done']}\nstop: {after: off}\n")
+          "service: busy\ncount: 0\nrun: {exec: [timeout, '600', sh, -c, 'while :; do :; done']}\nstop: {after: off}\n"
+          "resources: {limits: {cpu: 1}}\n")
     h1.kith("earn", "set", "storj", "service=busy")
     wait_counts(h1, {"web": 1})
     web = http(h1, "GET", "/api/v1/instances?service=web")[0]

@@ -20,6 +20,11 @@
 #define DEPTH_MOST       16
 #define FILE_MOST        65536
 
+struct rank {
+    const char *instance;
+    bool idle;
+};
+
 static bool put(const char *path, const char *text)
 {
     int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -40,7 +45,7 @@ static void read_proc(struct buf *ret, long pid, const char *name)
 }
 
 /* Only a group that is the instance's alone has its id for a name. Lines are NUMBER:CONTROLLERS:PATH. */
-static void idle_group(long pid, const char *instance)
+static void rank_group(long pid, const struct rank *rank)
 {
     struct buf text = {0};
     char path[PATH_MAX], *rest = NULL;
@@ -52,24 +57,24 @@ static void idle_group(long pid, const char *instance)
         const char *kinds = strchr(line, ':'), *group = kinds ? strchr(kinds + 1, ':') : NULL;
         const char *name = strrchr(line, '/');
 
-        if (!group || !name || strcmp(name + 1, instance) != 0)
+        if (!group || !name || strcmp(name + 1, rank->instance) != 0)
             continue;
         snprintf(path, sizeof(path), "/sys/fs/cgroup/%.*s%s/cpu.idle", (int)(group - kinds - 1),
                  kinds + 1, group + 1);
-        put(path, "1");
+        put(path, rank->idle ? "1" : "0");
     }
     buf_deinit(&text);
 }
 
-static void idle_process(long pid, const char *instance, int depth);
+static void rank_process(long pid, const struct rank *rank, int depth);
 
-static void idle_thread(long pid, long tid, const char *instance, int depth)
+static void rank_thread(long pid, long tid, const struct rank *rank, int depth)
 {
     struct buf children = {0};
     char name[64], *end;
 
-    sched_setscheduler((pid_t)tid, SCHED_IDLE, &(struct sched_param){0});
-    syscall(SYS_ioprio_set, IOPRIO_OF_THREAD, tid, IOPRIO_IDLE);
+    sched_setscheduler((pid_t)tid, rank->idle ? SCHED_IDLE : SCHED_OTHER, &(struct sched_param){0});
+    syscall(SYS_ioprio_set, IOPRIO_OF_THREAD, tid, rank->idle ? IOPRIO_IDLE : 0);
     snprintf(name, sizeof(name), "task/%ld/children", tid);
     read_proc(&children, pid, name);
     for (const char *at = buf_cstr(&children); depth < DEPTH_MOST; at = end) {
@@ -77,19 +82,18 @@ static void idle_thread(long pid, long tid, const char *instance, int depth)
 
         if (child <= 0)
             break;
-        idle_process(child, instance, depth + 1);
+        rank_process(child, rank, depth + 1);
     }
     buf_deinit(&children);
 }
 
-static void idle_process(long pid, const char *instance, int depth)
+static void rank_process(long pid, const struct rank *rank, int depth)
 {
     char path[PATH_MAX];
 
     snprintf(path, sizeof(path), "/proc/%ld/autogroup", pid);
-    if (getsid((pid_t)pid) == pid) /* else the session is not its own */
-        put(path, "19");
-    idle_group(pid, instance);
+    put(path, rank->idle ? "19" : "0"); /* each instance has a session of its own */
+    rank_group(pid, rank);
     snprintf(path, sizeof(path), "/proc/%ld/task", pid);
     DIR *threads = opendir(path);
 
@@ -97,27 +101,32 @@ static void idle_process(long pid, const char *instance, int depth)
         long tid = strtol(e->d_name, NULL, 10);
 
         if (tid > 0)
-            idle_thread(pid, tid, instance, depth);
+            rank_thread(pid, tid, rank, depth);
     }
     if (threads)
         closedir(threads);
 }
 
-void idle_keep(struct api *a, const char *service)
+bool idle_keep(struct api *a, const char *service)
 {
-    long status =
-        api_ask(a, "GET", (struct bytes){0},
-                "/api/v1/instances?service=%s&state=running&fields=id,node_name,pid", service);
+    long status = api_ask(a, "GET", (struct bytes){0},
+                          "/api/v1/instances?service=%s&fields=id,node_name,pid,state", service);
     json_t *all = api_json_if(a, status), *one;
+    bool some = false;
     size_t i;
 
     json_array_foreach(all, i, one)
     {
+        struct rank rank = {text_in(one, "id"), strcmp(text_in(one, "state"), "running") == 0};
         long pid = (long)number_in(one, "pid");
 
-        if (pid > 1 && strcmp(text_in(one, "node_name"), a->place->host) == 0 &&
-            sched_getscheduler((pid_t)pid) == SCHED_OTHER)
-            idle_process(pid, text_in(one, "id"), 0);
+        if (pid <= 1 || strcmp(text_in(one, "node_name"), a->place->host) != 0 ||
+            (!rank.idle && strcmp(text_in(one, "state"), "stopping") != 0))
+            continue;
+        some = true;
+        if (sched_getscheduler((pid_t)pid) == (rank.idle ? SCHED_OTHER : SCHED_IDLE))
+            rank_process(pid, &rank, 0);
     }
     json_decref(all);
+    return some;
 }

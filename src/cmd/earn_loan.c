@@ -11,7 +11,9 @@
 #define FIELDS    "name,count,running,spec_id,problem"
 #define LOOK_US   20000
 #define PLACED_US (150 * KITH_MS) /* for its coordinator to hear of new room */
-#define START_US  (5 * KITH_SEC)  /* once it has a host, which waits for the others to end */
+#define STOP_US   (2 * KITH_MIN)  /* for the instances of a pool to end */
+#define START_US                                                                                   \
+    (20 * KITH_SEC) /* after that: a host that had no room is asked again ever more rarely */
 
 static bool can_lend(const struct pool_service *s)
 {
@@ -86,22 +88,34 @@ void room_loan_begin(struct reallocation *ret, const struct room_watch *w, const
     ret->begun = (int64_t)ret->steps_n;
 }
 
-/* NULL: it has room now. Else the service, as it is. */
-static json_t *wait_for_room(const struct room_watch *w, struct api *a)
+static bool is_stopping(struct api *a, const char *pool)
 {
-    kith_time from_us = ask_now();
+    json_t *all =
+        api_json_if(a, api_ask(a, "GET", (struct bytes){0},
+                               "/api/v1/instances?service=%s&state=stopping&fields=id", pool));
+    bool some = json_array_size(all) > 0;
+
+    json_decref(all);
+    return some;
+}
+
+/* NULL: it has room now. Else the service, as it is. Were the pool scaled up before it runs, that might get the room. */
+static json_t *wait_for_room(const struct room_watch *w, struct api *a, const char *pool)
+{
+    kith_time from_us = ask_now(), free_us = from_us;
 
     for (;; usleep(LOOK_US)) {
         json_t *s =
             api_json_if(a, api_ask(a, "GET", (struct bytes){0}, "/api/v1/services/%s", w->wanting));
-        kith_time waited_us = ask_now() - from_us;
 
-        if (has_no_room(s) && waited_us > PLACED_US)
+        if (has_no_room(s) && ask_now() - from_us > PLACED_US)
             return s;
-        bool over = number_in(s, "running") >= number_in(s, "count") || waited_us > START_US;
+        bool runs = number_in(s, "running") >= number_in(s, "count");
 
         json_decref(s);
-        if (over)
+        if (ask_now() - from_us < STOP_US && is_stopping(a, pool))
+            free_us = ask_now();
+        if (runs || ask_now() - free_us > START_US || earn_ends())
             return NULL;
     }
 }
@@ -120,7 +134,7 @@ void room_lend(struct room_watch *w, struct api *a, const struct reallocation *l
             more = true;
             json_decref(waiting);
             pool_scale(a, s->service, lent < s->from ? s->from - lent : 0, loan->cause);
-            waiting = wait_for_room(w, a);
+            waiting = wait_for_room(w, a, s->service);
             if (!waiting)
                 return;
         }

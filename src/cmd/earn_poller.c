@@ -16,6 +16,7 @@
 
 #define ROUND_US   (2 * KITH_SEC)
 #define WAKE_MS    200
+#define ALL_SAY_MS 30000
 #define SECRET_MAX 8192
 
 struct flight { /* a poll that is under way */
@@ -34,6 +35,8 @@ struct poller {
     struct flight *flights[ACCOUNTS_MAX];
     struct terms terms;
     struct cashbook books[ACCOUNTS_MAX];
+    bool runs_here[PROTOCOLS]; /* a pool may have instances on this host */
+    kith_time idle_us;         /* when these are looked at next */
 };
 
 /* ---- secrets ---- */
@@ -85,7 +88,7 @@ static bool read_secret(const struct poller *p, struct flight *f)
     return !wrong;
 }
 
-/* Tells the other hosts which secrets are here, if `told` does not say so already. */
+/* Tells the other hosts which secrets are here (+NAME) and which are not (-NAME), if `told` does not say so already. */
 static void tell_secrets(struct poller *p, json_t *told)
 {
     struct buf names = {0};
@@ -95,8 +98,8 @@ static void tell_secrets(struct poller *p, json_t *told)
     for (const struct account *a = p->terms.accounts; a < p->terms.accounts + p->terms.accounts_n;
          a++) {
         secret_path(path, p, a);
-        if (adapters[a->protocol]->secret != SECRET_NONE && access(path, F_OK) == 0)
-            buf_printf(&names, "%s ", a->name);
+        if (adapters[a->protocol]->secret != SECRET_NONE)
+            buf_printf(&names, "%c%s ", access(path, F_OK) == 0 ? '+' : '-', a->name);
     }
     snprintf(path, sizeof(path), "hosts/%s", p->api.place->host);
     if (strcmp(text_in(told, p->api.place->host), buf_cstr(&names)) != 0)
@@ -252,30 +255,41 @@ static void write_books(struct poller *p)
 
 /* ---- whose turn it is ---- */
 
+static bool has_said(const json_t *secrets, const json_t *host, char sign, const struct account *a)
+{
+    char word[NAME_SIZE + 3];
+
+    snprintf(word, sizeof(word), "%c%.*s ", sign, NAME_SIZE, a->name);
+    for (const char *at = text_in(secrets, json_string_value(host));
+         (at = strchr(at, ' ')) != NULL;) {
+        if (strncmp(++at, word, strlen(word)) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Those that have its secret come first; where none has, one of all says so. */
 static bool is_mine(const struct poller *p, const struct account *a, const json_t *hosts,
                     const json_t *secrets)
 {
     json_t *able = json_array(), *host;
-    char word[NAME_SIZE + 2];
+    bool all_said = true;
     size_t i;
 
-    snprintf(word, sizeof(word), " %s ", a->name);
     json_array_foreach(hosts, i, host)
     {
-        if (strstr(text_in(secrets, json_string_value(host)), word))
+        if (has_said(secrets, host, '+', a))
             json_array_append(able, host);
+        else if (adapters[a->protocol]->secret != SECRET_NONE && !has_said(secrets, host, '-', a))
+            all_said = false;
     }
     const char *whose =
         a->host[0] ? a->host : host_for(json_array_size(able) ? able : hosts, a->name);
     bool mine = strcmp(whose, p->api.place->host) == 0;
 
-    /* A host that has the secret may not have said so yet. */
-    if (!a->host[0] && !json_array_size(able) && adapters[a->protocol]->secret != SECRET_NONE &&
-        ask_wall_ms() - a->id < 2 * ROUND_US / KITH_MS)
-        mine = false;
     json_decref(able);
-    return mine;
+    /* Of a new account each host knows first that it has the secret itself. */
+    return mine && (a->host[0] || all_said || ask_wall_ms() - a->id > ALL_SAY_MS);
 }
 
 static void start_what_is_due(struct poller *p, const struct pool_sight sights[PROTOCOLS])
@@ -306,11 +320,21 @@ static void do_round(struct poller *p)
 
     if (!terms_get(&p->api, &p->terms, NULL, NULL) || !pools_get(&p->api, &p->terms, pools, sights))
         return;
-    for (size_t i = 0; i < PROTOCOLS; i++) {
-        if (pools[i].running)
-            idle_keep(&p->api, p->terms.pools[i].service);
-    }
+    for (size_t i = 0; i < PROTOCOLS; i++)
+        p->runs_here[i] = p->runs_here[i] || pools[i].running;
     start_what_is_due(p, sights);
+}
+
+static void keep_pools_idle(struct poller *p)
+{
+    if (ask_now() < p->idle_us)
+        return;
+    p->idle_us = ask_now() + WAKE_MS * KITH_MS;
+    for (size_t i = 0; i < PROTOCOLS; i++) {
+        const char *service = p->terms.pools[i].service;
+
+        p->runs_here[i] = p->runs_here[i] && *service && idle_keep(&p->api, service);
+    }
 }
 
 static void take_answers(struct poller *p)
@@ -340,6 +364,7 @@ void poller_run(const struct api_place *place)
             round_us = ask_now() + ROUND_US;
             do_round(p);
         }
+        keep_pools_idle(p);
         take_answers(p);
         write_books(p);
         curl_multi_poll(p->multi, NULL, 0, WAKE_MS, NULL);

@@ -25,8 +25,10 @@ void decider_run(const struct api_place *place);
 
 /* ---- earn_idle.c ---- */
 
-/* Has the instances of a service on this host run only when nothing else wants the processor or the disk. */
-void idle_keep(struct api *a, const char *service);
+/* Has the instances of a service on this host run only when nothing else wants the processor or the disk. One
+ * that is to end gets its priority back: else it would keep its room the longer, the more that is needed. False: this
+ * host has none. */
+bool idle_keep(struct api *a, const char *service);
 
 /* ---- earn_pools.c ---- */
 

@@ -17,6 +17,7 @@ static const char *const sum_names[SUMS] = {"today",    "month",        "held", 
 struct sums {
     money of[SUMS];
     bool unknown[SUMS];
+    bool silent; /* of a protocol: none of its accounts has ever answered */
 };
 
 static json_t *taken_from(struct buf *text)
@@ -144,6 +145,7 @@ static json_t *protocol_json(const struct overview *o, enum protocol protocol, s
     const struct adapter *adapter = adapters[protocol];
     json_t *hosts = json_array();
     json_int_t accounts = 0;
+    bool answered = false;
 
     *ret = (struct sums){0};
     for (size_t i = 0; i < s->terms->accounts_n; i++) {
@@ -157,7 +159,11 @@ static json_t *protocol_json(const struct overview *o, enum protocol protocol, s
         }
         add_once(hosts, s->books[i].host);
         accounts++;
+        answered = answered || s->books[i].at_s;
     }
+    for (size_t k = 0; !answered && k < SUMS; k++)
+        ret->unknown[k] = true;
+    ret->silent = !answered;
     ret->unknown[HOURLY] = !gauge_hourly(&ret->of[HOURLY], &o->desk->gauges[protocol]);
     json_t *object =
         json_pack("{s:s,s:I,s:o,s:o,s:s,s:o}", "protocol", adapter->name, "accounts", accounts,
@@ -192,15 +198,19 @@ static void set_protocols(json_t *status, const struct overview *o)
 {
     json_t *all = json_array(), *missing = json_array(), *total = json_object();
     struct sums of_all = {0}, one;
+    bool some = false;
 
     for (int i = 0; i < PROTOCOLS; i++) {
         const struct currency *c = &adapters[i]->currency;
 
-        if (json_array_append_new(all, protocol_json(o, (enum protocol)i, &one)) == 0 &&
-            !add_worth(&of_all, &one, c->scale, o->rates[i]))
+        if (json_array_append_new(all, protocol_json(o, (enum protocol)i, &one)) != 0 || one.silent)
+            continue;
+        if (add_worth(&of_all, &one, c->scale, o->rates[i]))
+            some = true;
+        else
             json_array_append_new(missing, json_string(c->code));
     }
-    for (size_t k = 0; json_array_size(missing) == json_array_size(all) && k < SUMS; k++)
+    for (size_t k = 0; !some && k < SUMS; k++)
         of_all.unknown[k] = true;
     set_sums(total, &of_all, WORTH_SCALE);
     json_object_set_new(status, "protocols", all);

@@ -36,6 +36,8 @@ static void hold(struct notices *n, const char *kind, const char *about, const c
         if (!one->cleared_s && bytes_equal_str(bytes_str(one->kind), kind) &&
             bytes_equal_str(bytes_str(one->about), about)) {
             one->holds = true;
+            one->reworded = !bytes_equal_str(bytes_str(one->text), text);
+            text_keep(one->text, sizeof(one->text), bytes_str(text));
             return;
         }
     }
@@ -107,7 +109,7 @@ bool notices_look(struct notices *n, const struct desk *d, const struct scene *s
     bool news = false;
 
     for (size_t i = 0; i < n->all_n; i++)
-        n->all[i].holds = n->all[i].news = false;
+        n->all[i].holds = n->all[i].news = n->all[i].reworded = false;
     for (size_t i = 0; i < s->terms->accounts_n; i++)
         look_at_account(n, s, i);
     for (size_t i = 0; i < PROTOCOLS; i++)
@@ -122,7 +124,7 @@ bool notices_look(struct notices *n, const struct desk *d, const struct scene *s
             one->cleared_s = s->now_s;
             one->news = true;
         }
-        news = news || one->news;
+        news = news || one->news || one->reworded;
     }
     return news;
 }

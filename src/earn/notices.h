@@ -11,9 +11,9 @@
 struct notice {
     char kind[24]; /* low, disconnected, disqualification, opportunity, rollback */
     char about[NAME_SIZE];
-    char text[REMARK_SIZE]; /* as it was raised */
+    char text[REMARK_SIZE];
     int64_t raised_s, cleared_s;
-    bool holds, news; /* of the last look: it was raised or cleared by that */
+    bool holds, reworded, news; /* by the last look; news: it was raised or cleared */
 };
 
 struct notices {
@@ -23,7 +23,7 @@ struct notices {
 
 extern const struct stored_field notices_fields[];
 
-/* Whether any is news. */
+/* Whether anything has changed. */
 bool notices_look(struct notices *n, const struct desk *d, const struct scene *s,
                   const struct proposal *p, const money rates[PROTOCOLS]);
 

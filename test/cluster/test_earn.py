@@ -53,9 +53,14 @@ def nothing_runs_until_an_account_is_added(cluster):
     refused(h1, "did you mean 'every'", "add", "nas", "storj", "url=" + node.url, "evry=5m")
     refused(h1, "terms of service", "add", "lawn", "grass", "url=" + node.url)
     expect("services", services(h1), {})
+    node.change({"fault": "500"})
     h1.kith("earn", "add", "nas", "storj", "url=" + node.url, timeout=PATIENCE_S)
     wait_counts(h1, {"kith-earn": 3})
-    nas = polled(h1, "nas")["nas"]
+    holds("nas", polled(h1, "nas")["nas"]["remark"], "500")
+    expect("the total of what never answered", set(key(h1, "status")["total"].values()), {None})
+    node.change({"fault": "none"})
+    h1.kith("earn", "add", "nas", "storj", timeout=PATIENCE_S)
+    nas = wait("it is polled again at once", lambda: [a for a in polled(h1, "nas").values() if a["month"]], PATIENCE_S)[0]
     expect("nas", [nas[f] for f in ("host", "state", "held", "owed")], ["h1", "well", "5.00", "9.00"])
 
 
@@ -126,8 +131,11 @@ def a_move_is_done_whole_or_not_at_all(cluster):
     holds("the move", moving.communicate(timeout=PATIENCE_S)[0], "interrupted")
     wait_counts(h1, {"disks": 3, "cores": 1})
     holds("commands", json.dumps(h1.ask("commands")), "kith-earn: put back")
-    pids = [i["pid"] for i in http(h1, "GET", "/api/v1/instances?service=disks&state=running")]
+    pids = [i["pid"] for i in http(h1, "GET", "/api/v1/instances?service=disks&state=running") if i["slot"] == "0"]
     wait("pools run when nothing else does", lambda: all(os.sched_getscheduler(pid) == os.SCHED_IDLE for pid in pids), PATIENCE_S)
+    if os.geteuid() == 0 and os.path.exists("/proc/self/autogroup"):
+        with open("/proc/%d/autogroup" % pids[0]) as file:
+            holds("beside other sessions, too", file.read(), "nice 19")
 
 
 def pools_give_way_to_an_ordinary_service(cluster):
@@ -179,6 +187,19 @@ def a_pool_may_be_a_limit(cluster):
     h1.kith("earn", "set", "streamr", "service=relays", "step=0.25")
     h1.kith("earn", "move", "streamr=3", "storj=1", timeout=PATIENCE_S)
     expect("its file", h1.kith("service", "relays", "--file"), before.replace("500m", "750m"))
+
+
+def who_is_to_end_gets_the_processor_back(cluster):
+    """Else a busy host would never be rid of it."""
+    h1 = cluster.peers[0]
+    apply(h1, """{service: deaf, run: {exec: [sh, -c, 'trap "" TERM; sleep 600']}, stop: {grace: 30s}}""")
+    h1.kith("earn", "set", "grass", "service=deaf")
+    wait_counts(h1, {"deaf": 1})
+    pid = http(h1, "GET", "/api/v1/instances?service=deaf")[0]["pid"]
+    wait("it is idle", lambda: os.sched_getscheduler(pid) == os.SCHED_IDLE, PATIENCE_S)
+    h1.kith("scale", "deaf", "0")
+    wait("it is not idle", lambda: os.sched_getscheduler(pid) == os.SCHED_OTHER, 25)
+    h1.kith("earn", "set", "grass", "service=")
 
 
 def a_thousand_snapshots_are_kept(cluster):
@@ -234,7 +255,7 @@ def main():
         use_own_secrets(cluster)
         cluster.start().wait_alive(PATIENCE_S)
         longer = [what_is_measured_leads_to_a_move, a_pool_may_be_a_limit, a_thousand_snapshots_are_kept, the_page,
-                  the_deciding_host_is_lost_in_a_move]
+                  who_is_to_end_gets_the_processor_back, the_deciding_host_is_lost_in_a_move]
         return story(*on(cluster, nothing_runs_until_an_account_is_added, four_protocols_and_all_that_goes_wrong,
                          sums_are_in_one_currency_where_there_is_a_rate, a_move_is_done_whole_or_not_at_all,
                          pools_give_way_to_an_ordinary_service, *longer * WHOLE, it_can_be_switched_off))

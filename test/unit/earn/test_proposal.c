@@ -295,6 +295,9 @@ static void test_an_alert_is_raised_once_until_it_clears(void **state)
     assert_true(news() && w->notices.all_n == 3);
     assert_string_equal(all[1].kind, "disqualification");
     assert_string_equal(all[2].kind, "low");
+    strcpy(w->books[0].last.remark, "another cause");
+    assert_true(news() && !all[1].news);
+    assert_string_equal(all[1].text, "another cause");
     for (int i = 0; i < 2 * NOTICES_MAX; i++) {
         w->books[1].failures = 2;
         assert_true(news());
