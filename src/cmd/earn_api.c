@@ -33,16 +33,18 @@ static const char *peer_of(const struct kith *k)
     return k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
 }
 
+/* The service takes its own where it has one. People need more rights, and take the daemon's where they can. */
 static const char *token_file_of(struct kith *k, const char *folder)
 {
     const char *peer = peer_of(k), *slash = peer ? strrchr(peer, '/') : NULL;
-    const char *own = arena_printf(&k->mem, "%s/kith.token", folder);
+    const char *own = arena_printf(&k->mem, "%s/kith.token", folder), *daemons = USUAL_TOKEN;
+    bool serves = strcmp(k->verb->name, "earn serve") == 0, elsewhere = peer && *peer && !slash;
 
-    if (access(own, F_OK) == 0)
+    if (slash && strcmp(peer, "/run/kith/kithd.sock") != 0)
+        daemons = arena_printf(&k->mem, "%.*s/http.token", (int)(slash - peer), peer);
+    if (elsewhere || (access(own, F_OK) == 0 && (serves || access(daemons, R_OK) != 0)))
         return own;
-    if (!slash || strcmp(peer, "/run/kith/kithd.sock") == 0)
-        return USUAL_TOKEN;
-    return arena_printf(&k->mem, "%.*s/http.token", (int)(slash - peer), peer);
+    return daemons;
 }
 
 /* A daemon answers HTTP at its own address, unless it was told otherwise. */

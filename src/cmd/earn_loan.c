@@ -99,7 +99,7 @@ static bool is_stopping(struct api *a, const char *pool)
     return some;
 }
 
-/* NULL: it has room now. Else the service, as it is. Were the pool scaled up before it runs, that might get the room. */
+/* NULL: it has room now. Else the service, as it is. A pool that grew before it runs might get the room. */
 static json_t *wait_for_room(const struct room_watch *w, struct api *a, const char *pool)
 {
     kith_time from_us = ask_now(), free_us = from_us;

@@ -16,7 +16,7 @@ import time
 from decimal import Decimal
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "scripts", "lib"))
-from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from earning import (PATIENCE_S, account_of, apply, begin_move, decider, http, key, polled, pool, put_secret, services,  # noqa: E402
                      use_own_secrets, wait_counts, write_accounts)
 from mock_nodes import MockNode  # noqa: E402
@@ -43,6 +43,19 @@ def refused(peer, says, *words):
     done = peer.kith("earn", *words, check=False)
     expect("kith earn %s fails" % " ".join(words), done.returncode != 0, True)
     holds(words[0], done.stderr, says)
+
+
+def give_own_token(cluster):
+    """With the example's role, for the pools of this test."""
+    h1, role = cluster.peers[0], os.path.join(cluster.folder, "role.yaml")
+    with open(os.path.join(ROOT, "deploy/examples/earn.role.yaml")) as example, open(role, "w") as file:
+        file.write(example.read().replace('"service:earn-*"', json.dumps(["service:" + n for n in ("disks", "cores", "relays", "deaf")])))
+    h1.kith("role", "apply", role)
+    h1.kith("token", "create", "earn", "--role", "earn", "--ack", "all", "--out", role + ".token")
+    with open(role + ".token") as file:
+        token = file.read().strip()
+    for peer in cluster.peers:
+        put_secret(peer, "kith.token", token)
 
 
 def nothing_runs_until_an_account_is_added(cluster):
@@ -254,6 +267,7 @@ def main():
     with Cluster(3, net="127.0.218") as cluster, STACK:
         use_own_secrets(cluster)
         cluster.start().wait_alive(PATIENCE_S)
+        give_own_token(cluster)
         longer = [what_is_measured_leads_to_a_move, a_pool_may_be_a_limit, a_thousand_snapshots_are_kept, the_page,
                   who_is_to_end_gets_the_processor_back, the_deciding_host_is_lost_in_a_move]
         return story(*on(cluster, nothing_runs_until_an_account_is_added, four_protocols_and_all_that_goes_wrong,
