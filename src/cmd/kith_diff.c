@@ -71,6 +71,18 @@ static void print_difference(struct buf *out, struct bytes is, struct bytes beco
 
 /* ---- what runs ---- */
 
+/* Who may only see a service is told of it without its specification. Nothing is written of one that is only registered. */
+static int write_file(struct buf *out, const struct services *all)
+{
+    const struct service_info *s = all->services_n ? all->services : NULL;
+
+    if (service_write_told(out, all) || !s || ulid_is_zero(&s->spec_id))
+        return KITH_DONE;
+    return kith_failed("the file of " BYTES_FMT
+                       " is not shown to you: that needs `read` on service:" BYTES_FMT,
+                       BYTES_ARG(s->name), BYTES_ARG(s->name));
+}
+
 /* As a file, of one that may not be there: then it is empty. */
 static int what_is(struct kith *k, struct bytes name, struct buf *ret)
 {
@@ -83,9 +95,7 @@ static int what_is(struct kith *k, struct bytes name, struct buf *ret)
         return KITH_DONE;
     const struct services *all = ask(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);
 
-    if (all)
-        service_write_told(ret, all);
-    return status;
+    return all ? write_file(ret, all) : status;
 }
 
 int kith_service(struct kith *k)
@@ -97,10 +107,11 @@ int kith_service(struct kith *k)
         return ask_and_show(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, VIEW_ONE);
     const struct services *all = ask(k, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);
 
-    if (!all)
-        return status;
-    service_write_told(&k->out, all);
-    return kith_print(k);
+    if (all)
+        status = write_file(&k->out, all);
+    if (status == KITH_DONE && !k->out.len)
+        return kith_failed("%s is only registered: no file says how it runs", kith_word(k, 0));
+    return status ? status : kith_print(k);
 }
 
 /* ---- diff ---- */

@@ -39,7 +39,7 @@ static int show(struct kith *k, const char *name)
     if (args_has(&k->args, FLAG_FILE))
         flag_file_write(&k->out, list);
     else if (for_people(k) && !list->flags_n)
-        kith_tell("there are no flags: `kith flag set NAME VALUE` makes one");
+        kith_tell("there are no flags that you may read: `kith flag set NAME VALUE` makes one");
     else if (for_people(k) && name)
         flag_fields_show(&k->out, list->flags);
     else

@@ -221,6 +221,8 @@ def people_log_in_and_out(cluster):
     wait("it is back", lambda: cluster.kith("can", "see", "cluster", "--dir", folder, addr=peer.addr, check=False).returncode == 0, 60)
     no = cluster.kith("can", "run", "service:bank", "--dir", folder, addr=peer.addr, check=False)
     expect(no.stdout, (no.returncode, "the role viewer says see on *" in no.stdout), (1, True))
+    hidden = cluster.kith("service", "bank", "--file", "--dir", folder, addr=peer.addr, check=False)
+    expect("a file that she may not read", (hidden.returncode, "needs `read`" in hidden.stderr), (1, True))
     cluster.kith("logout", "--revoke", "--dir", folder, addr=peer.addr)
     expect("afterwards", kith(cluster, peer.addr, token, "members")[0], 1)
     cluster.wait_alive(60)

@@ -174,9 +174,9 @@ void tokens_revoke(struct access_ask *a, const void *request)
         turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST,
                   "this came without a token: say which one");
     else if (one && !found)
-        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
-                  "the token of an instance ends with its process: stop the service, or remove "
-                  "${token} from its file");
+        turn_fail(
+            a->turn, a->in, FAIL_CODE_REJECTED,
+            "the token of an instance ends with that instance, and outlives its restarts: move it to another host, or remove ${token} from its file");
     else if (!found)
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
                   "no token has the name or accessor " BYTES_FMT
