@@ -297,10 +297,12 @@ static void drop_unseen(struct sampler *s)
     struct thread *t, *next_thread;
 
     HASH_ITER (hh, s->threads, t, next_thread) {
+        /* cppcheck-suppress uninitvar ; it does not see that the table sets it */
         if (t->look != s->look)
             drop_thread(s, t);
     }
     HASH_ITER (hh, s->processes, p, next_process) {
+        /* cppcheck-suppress uninitvar ; it does not see that the table sets it */
         if (p->look == s->look)
             continue;
         HASH_DEL(s->processes, p);

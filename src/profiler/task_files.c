@@ -176,8 +176,10 @@ pid_t task_own_id(pid_t pid, pid_t tid)
     task_file(pid, tid, "status", &file);
     char *at = strstr(buf_cstr(&file), "\nNSpid:");
 
-    for (at = at ? at + strlen("\nNSpid:") : NULL; at && *at == '\t';)
-        tid = (pid_t)strtol(at + 1, &at, 10);
+    if (at) {
+        for (at += strlen("\nNSpid:"); *at == '\t';)
+            tid = (pid_t)strtol(&at[1], &at, 10);
+    }
     buf_deinit(&file);
     return tid;
 }
