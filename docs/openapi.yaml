@@ -355,6 +355,8 @@ paths:
       - {$ref: '#/components/parameters/ack'}
       - {$ref: '#/components/parameters/timeout'}
       - {$ref: '#/components/parameters/cascade'}
+      - {name: force, in: query, description: 'at once, whatever needs it or still runs', schema: {type: boolean}}
+      - {name: purge, in: query, description: 'its data go, too', schema: {type: boolean}}
       responses:
         '202':
           description: On disk; it takes effect from here on.
@@ -2607,6 +2609,211 @@ paths:
       security:
       - token: []
       - consul: []
+  /commands/{command}/undo:
+    parameters:
+    - {name: command, in: path, required: true, description: of the command, schema: {$ref: '#/components/schemas/Ulid'}}
+    post:
+      operationId: undoCommand
+      tags: [commands]
+      summary: Change back what a command or a batch changed.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/ack'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                force: {type: boolean, description: although it has been changed again since}
+      responses:
+        '202':
+          description: On disk; it takes effect from here on.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /batches:
+    post:
+      operationId: batch
+      tags: [commands]
+      summary: Carry out commands that depend on each other. GET /commands/{id} says how far they are.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/ack'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        description: A batch file (docs/changes.md) in YAML or JSON, with its services written in place.
+        content:
+          application/yaml:
+            schema: {type: string}
+      responses:
+        '202':
+          description: On disk; it takes effect from here on.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /services/{service}/rename:
+    parameters:
+    - {name: service, in: path, required: true, description: its name, schema: {type: string}}
+    post:
+      operationId: rename
+      tags: [commands]
+      summary: Give a service another name.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/ack'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                name: {type: string, description: the new one}
+      responses:
+        '202':
+          description: On disk; it takes effect from here on.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /services/{service}/blame:
+    parameters:
+    - {name: service, in: path, required: true, description: its name, schema: {type: string}}
+    get:
+      operationId: blame
+      tags: [commands]
+      summary: Who and what changed a service, oldest first.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Blame'}
+        default: {$ref: '#/components/responses/Error'}
+  /services/{service}/refs:
+    parameters:
+    - {name: service, in: path, required: true, description: its name, schema: {type: string}}
+    get:
+      operationId: serviceRefs
+      tags: [commands]
+      summary: The references from and to a service.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Reference'}
+        default: {$ref: '#/components/responses/Error'}
+  /refs:
+    get:
+      operationId: refs
+      tags: [commands]
+      summary: Where services name each other, and what each name stands for.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Reference'}
+        default: {$ref: '#/components/responses/Error'}
+  /registry:
+    get:
+      operationId: registry
+      tags: [commands]
+      summary: How many rows each table of the registry has.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Table'}
+        default: {$ref: '#/components/responses/Error'}
+  /registry/stale:
+    get:
+      operationId: stale
+      tags: [commands]
+      summary: Rows that nobody keeps up or uses.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Stale'}
+        default: {$ref: '#/components/responses/Error'}
+  /registry/collect:
+    post:
+      operationId: collect
+      tags: [commands]
+      summary: Delete old rows that nothing refers to.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/ack'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '202':
+          description: On disk; it takes effect from here on.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /registry/migrate:
+    post:
+      operationId: migrate
+      tags: [commands]
+      summary: Write the present names where services have former ones.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/ack'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '202':
+          description: On disk; it takes effect from here on.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /conflicts:
     get:
       operationId: conflicts
@@ -3313,6 +3520,7 @@ components:
           - {$ref: '#/components/schemas/Ulid'}
           - {type: 'null'}
         coordinator_name: {type: string}
+        version: {oneOf: [{$ref: '#/components/schemas/Ulid'}, {type: 'null'}], description: the last command that changed it}
         spec_id:
           oneOf:
           - {$ref: '#/components/schemas/Ulid'}
@@ -3648,6 +3856,43 @@ components:
           items: {type: string}
       required: [lines]
       additionalProperties: false
+    Blame:
+      type: object
+      description: One change of a service.
+      properties:
+        at: {type: [string, 'null'], format: date-time}
+        command: {oneOf: [{$ref: '#/components/schemas/Ulid'}, {type: 'null'}]}
+        by: {type: string, description: 'a person, or scaling, healing, rollback or placement'}
+        kind: {type: string}
+        cause: {oneOf: [{$ref: '#/components/schemas/Ulid'}, {type: 'null'}]}
+        chain: {type: array, items: {type: string}, description: 'its cause, what led to that, and so on'}
+        what: {type: string}
+    Reference:
+      type: object
+      description: One place where a service is named.
+      properties:
+        from: {type: string}
+        key: {type: string}
+        name: {type: string}
+        state: {type: string, enum: [resolved, renamed, missing]}
+        to: {type: string}
+        id: {oneOf: [{$ref: '#/components/schemas/Ulid'}, {type: 'null'}]}
+        nearest: {type: string}
+    Table:
+      type: object
+      properties:
+        table: {type: string}
+        rows: {type: integer}
+        bytes: {type: integer}
+        stale: {type: integer}
+    Stale:
+      type: object
+      properties:
+        table: {type: string}
+        subject: {type: string}
+        rows: {type: integer}
+        why: {type: string}
+        remedy: {type: string}
     Command:
       type: object
       description: What changed the cluster, and how it went.
@@ -3665,9 +3910,20 @@ components:
           oneOf:
           - {$ref: '#/components/schemas/Ulid'}
           - {type: 'null'}
+        depends: {type: array, items: {$ref: '#/components/schemas/Ulid'}}
         args:
           type: object
           additionalProperties: {type: string}
+        steps:
+          type: array
+          description: of a batch, when it is asked for by its id
+          items:
+            type: object
+            properties:
+              id: {$ref: '#/components/schemas/Ulid'}
+              name: {type: string}
+              state: {type: string}
+              why: {type: string}
         history:
           type: array
           items:
@@ -4132,6 +4388,11 @@ components:
         cascade: {type: boolean, description: 'stop and rm: also what needs it'}
         daemons: {type: boolean, description: 'stop_all: then the daemons too'}
         conflict: {type: integer}
+        command: {$ref: '#/components/schemas/Ulid'}
+        cause: {$ref: '#/components/schemas/Ulid'}
+        name: {type: string, description: 'rename: the new one'}
+        force: {type: boolean, description: 'rm: at once, whatever needs it; undo: although it was changed since'}
+        purge: {type: boolean, description: 'rm: its data go, too'}
         ack: {$ref: '#/components/schemas/Ack'}
       required: [kind]
       additionalProperties: false

@@ -29,7 +29,7 @@ struct verb {
     const char *name;  /* one word or two: "token new" */
     const char *words; /* what follows it, for people: "NAME N" */
     int words_min, words_max;
-    uint64_t flags;      /* FLAG_BIT()s it takes, beyond FLAGS_EVERYWHERE */
+    flag_set flags;      /* FLAG_BIT()s it takes, beyond FLAGS_EVERYWHERE */
     const char *summary; /* one line */
     const char *help;    /* more lines, or NULL */
     int (*run)(struct kith *k);
@@ -74,6 +74,11 @@ int kith_graph_diff(struct kith *k);
 int kith_impact(struct kith *k);
 int kith_health(struct kith *k);
 int kith_commands(struct kith *k);
+int kith_batch(struct kith *k);
+int kith_blame(struct kith *k);
+int kith_refs(struct kith *k);
+int kith_registry(struct kith *k);
+int kith_registry_stale(struct kith *k);
 int kith_why(struct kith *k);
 int kith_heal(struct kith *k);
 int kith_heal_on(struct kith *k);
@@ -139,6 +144,9 @@ int kith_leave(struct kith *k);
 int kith_forget(struct kith *k);
 int kith_conflicts(struct kith *k);
 int kith_undo(struct kith *k);
+int kith_rename(struct kith *k);
+int kith_registry_collect(struct kith *k);
+int kith_registry_migrate(struct kith *k);
 int kith_bridges(struct kith *k);
 int kith_bridge_new(struct kith *k);
 int kith_bridge_join(struct kith *k);

@@ -1,6 +1,7 @@
 /* The verbs about service files: validate and apply. */
 #include "calls/function_book.h"
 #include "cmd/kith_ask.h"
+#include "cmd/kith_batch.h"
 #include "cmd/kith_files.h"
 #include "cmd/kith_object.h"
 #include "cmd/kith_wait.h"
@@ -164,7 +165,10 @@ static int apply(struct kith *k, const struct service_file *file, kith_time dead
     if (status == KITH_DONE &&
         !args_has(&k->args, FLAG_WAIT)) /* else it is told while that is waited for */
         nowhere = foretell(k, file, &mem);
-    if (status == KITH_DONE)
+    if (status == KITH_DONE && batch_has_terms(k))
+        status = batch_submit_one(
+            k, (struct batch_step){.specs = file->specs, .specs_n = file->count}, &request.id);
+    else if (status == KITH_DONE)
         status = ask_and_show(k, WIRE_APPLY, &request, WIRE_CHANGED, VIEW_ONE);
     for (uint32_t i = 0; status == KITH_DONE && nowhere && i < file->count; i++) {
         if (nowhere[i].len)

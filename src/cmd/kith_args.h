@@ -26,6 +26,9 @@ enum flag_id {
     FLAG_LIMIT,
     FLAG_WAIT,
     FLAG_CASCADE,
+    FLAG_PURGE,
+    FLAG_EXPECT,
+    FLAG_DEPENDS,
     FLAG_KEEP_DAEMONS,
     FLAG_REVOKE,
     FLAG_FOUNDER,
@@ -77,7 +80,10 @@ enum flag_id {
     FLAG_COUNT,
 };
 
-#define FLAG_BIT(id) (UINT64_C(1) << (id))
+__extension__ typedef unsigned __int128 flag_set;
+_Static_assert(FLAG_COUNT <= 128, "each flag is a bit of a flag_set");
+
+#define FLAG_BIT(id) ((flag_set)1 << (id))
 
 /* These every verb takes. */
 #define FLAGS_EVERYWHERE                                                                           \
@@ -106,7 +112,7 @@ struct flag {
 extern const struct flag args_flags[FLAG_COUNT];
 
 struct args {
-    uint64_t given; /* FLAG_BIT()s */
+    flag_set given; /* FLAG_BIT()s */
     const char *text[FLAG_COUNT];
     int64_t number[FLAG_COUNT]; /* FLAG_NUMBER; FLAG_DURATION in ms */
     const char *list[FLAG_COUNT][ARGS_LIST_MAX];

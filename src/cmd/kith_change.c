@@ -1,4 +1,5 @@
 /* The verbs that change one service. */
+#include "cmd/kith_batch.h"
 #include "cmd/kith_halt.h"
 #include "cmd/kith_wait.h"
 #include "spec/units.h"
@@ -21,6 +22,8 @@ static void name(struct change *request, const char *word)
 static int submit(struct kith *k, struct change *request)
 {
     request->id = ask_fresh_id();
+    if (batch_has_terms(k))
+        return batch_submit_one(k, (struct batch_step){.change = request}, &request->id);
     int status = ask_ack(k, &request->ack);
 
     return status ? status : ask_and_show(k, WIRE_CHANGE, request, WIRE_CHANGED, VIEW_ONE);
@@ -108,6 +111,8 @@ int kith_stop(struct kith *k)
 
     if (all == (k->args.words_n > 0))
         return kith_usage(k, "stop services by their NAMEs, or the whole cluster by --all");
+    if (all && batch_has_terms(k))
+        return kith_usage(k, "--expect, --depends and --deadline do not go with --all");
     if (all)
         return halt_all(k);
     if (args_has(&k->args, FLAG_KEEP_DAEMONS))
@@ -136,7 +141,26 @@ int kith_rollback(struct kith *k)
 
 int kith_rm(struct kith *k)
 {
-    return change_all(k, (struct change){.kind = COMMAND_KIND_RM});
+    return change_all(k, (struct change){.kind = COMMAND_KIND_RM,
+                                         .force = args_has(&k->args, FLAG_FORCE),
+                                         .purge = args_has(&k->args, FLAG_PURGE)});
+}
+
+int kith_rename(struct kith *k)
+{
+    return ask_change(k, (struct change){.kind = COMMAND_KIND_RENAME,
+                                         .service = bytes_str(kith_word(k, 0)),
+                                         .name = bytes_str(kith_word(k, 1))});
+}
+
+int kith_registry_collect(struct kith *k)
+{
+    return ask_change(k, (struct change){.kind = COMMAND_KIND_COLLECT});
+}
+
+int kith_registry_migrate(struct kith *k)
+{
+    return ask_change(k, (struct change){.kind = COMMAND_KIND_MIGRATE});
 }
 
 int kith_data(struct kith *k)
@@ -190,9 +214,14 @@ int kith_undo(struct kith *k)
     const char *text = kith_word(k, 0);
     char *end;
 
+    request.force = args_has(&k->args, FLAG_FORCE);
+    if (ulid_parse(&request.command, bytes_str(text)) == 0)
+        return ask_change(k, request);
     request.conflict = strtoull(text, &end, 16);
     if (strlen(text) != 16 || *end)
         return kith_usage(
-            k, "'%s' is no conflict: its id has 16 digits, as `kith conflicts` prints them", text);
+            k,
+            "'%s' is no command and no conflict: write an id as `kith commands` or `kith conflicts` prints it",
+            text);
     return ask_change(k, request);
 }

@@ -71,7 +71,7 @@ static int read_text(struct buf *ret, const char *path)
     return r ? kith_failed("cannot read %s: %s", path, strerror(-r)) : KITH_DONE;
 }
 
-static int read_one(struct service_file *ret, const char *path, struct arena *mem, const char *then)
+int files_read_one(struct service_file *ret, const char *path, struct arena *mem, const char *then)
 {
     struct buf text = {0}, report = {0};
     struct spec_errors errors;
@@ -169,7 +169,7 @@ int files_read(struct kith *k, struct service_file *ret, struct arena *mem, cons
     struct service_file *all = arena_array(mem, f.count, sizeof(*all));
 
     for (uint32_t i = 0; i < f.count && status == KITH_DONE; i++)
-        status = read_one(&all[i], f.paths[i], mem, then);
+        status = files_read_one(&all[i], f.paths[i], mem, then);
     if (status == KITH_DONE)
         status = join(&f, all, ret, then);
     if (status == KITH_DONE)

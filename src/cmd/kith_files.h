@@ -10,6 +10,7 @@
 /* From all words behind the verb. What is read lies in `mem`, programs beside their file by absolute path
  * (kith_beside.h). `then` is what errors lead to. KITH_DONE, or KITH_FAILED, which has been said. */
 int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *then);
+int files_read_one(struct service_file *ret, const char *path, struct arena *mem, const char *then);
 
 /* One that says something else, likewise; `then`: "the rules stay as they are". */
 int files_read_other(const char *path, spec_reader *reader, void *ret, struct arena *mem,

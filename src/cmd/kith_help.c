@@ -26,7 +26,7 @@ static void explain(struct buf *out, const char *what, const char *text)
     buf_printf(out, "%s\n", text);
 }
 
-static void flags(struct buf *out, uint64_t which)
+static void flags(struct buf *out, flag_set which)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
         struct buf name = {0};
@@ -175,7 +175,7 @@ const struct verb *help_find(const struct args *args, int *ret_words, struct buf
 
 int help_check(const struct verb *verb, const struct args *args, int words, struct buf *why)
 {
-    uint64_t wrong = args->given & ~(verb->flags | FLAGS_EVERYWHERE);
+    flag_set wrong = args->given & ~(verb->flags | FLAGS_EVERYWHERE);
     int n = args->words_n - words;
 
     for (int i = 0; i < FLAG_COUNT; i++)

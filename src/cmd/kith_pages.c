@@ -56,7 +56,7 @@ static void list_verbs(struct buf *out)
     }
 }
 
-static void list_flags(struct buf *out, uint64_t which)
+static void list_flags(struct buf *out, flag_set which)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
         if (which & FLAG_BIT(i))
@@ -207,7 +207,7 @@ int kith_completion(struct kith *k)
 
 /* ---- the manual page ---- */
 
-static void flags_page(struct buf *out, uint64_t which)
+static void flags_page(struct buf *out, flag_set which)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
         struct buf name = {0};

@@ -4,6 +4,7 @@
 #include "cmd/kith_setup.h"
 
 #define F(id) FLAG_BIT(FLAG_##id)
+#define TERMS (F(EXPECT) | F(DEPENDS) | F(DEADLINE))
 
 const struct verb kith_verbs[] = {
     {"members", "", 0, 0, F(ALL) | F(SORT), "who is in the cluster, as this peer sees it",
@@ -35,7 +36,7 @@ const struct verb kith_verbs[] = {
     {"diff", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, 0, "what `kith apply` would change",
      "Each service as it is and as it would be, with - before what goes and + before what comes. Changes nothing.\n",
      kith_diff},
-    {"apply", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, F(WAIT) | F(ACK),
+    {"apply", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, F(WAIT) | F(ACK) | TERMS,
      "create or change the services of files: all of them or none",
      "Of a folder all *.yaml and *.yml are meant, in order of name.\n"
      "What is acknowledged is on this peer's disk, with --ack on that of others, too. With --wait it ends when every\n"
@@ -107,17 +108,17 @@ const struct verb kith_verbs[] = {
      "short are those with more work than the instances could do. The work is what the history knows: it was done by the\n"
      "instances that there were.\n",
      kith_backtest},
-    {"scale", "NAME N", 2, 2, F(ACK) | F(WAIT), "change how many instances a service has", NULL,
-     kith_scale},
+    {"scale", "NAME N", 2, 2, F(ACK) | F(WAIT) | TERMS, "change how many instances a service has",
+     NULL, kith_scale},
     {"stop", "NAME... | --all", 0, CHANGE_NAMES_MAX,
-     F(ALL) | F(CASCADE) | F(KEEP_DAEMONS) | F(ACK) | F(WAIT),
+     F(ALL) | F(CASCADE) | F(KEEP_DAEMONS) | F(ACK) | F(WAIT) | TERMS,
      "stop services until `kith start`, or the whole cluster",
      "With --all every service stops, dependants first, and then the daemons end (unless --keep-daemons);\n"
      "kith waits until that is so, or fails after --timeout (2m).\n",
      kith_stop},
-    {"start", "NAME...", 1, CHANGE_NAMES_MAX, F(ACK) | F(WAIT), "start stopped services", NULL,
-     kith_start},
-    {"restart", "NAME[/SLOT]...", 1, CHANGE_NAMES_MAX, F(EMPTY) | F(ACK) | F(WAIT),
+    {"start", "NAME...", 1, CHANGE_NAMES_MAX, F(ACK) | F(WAIT) | TERMS, "start stopped services",
+     NULL, kith_start},
+    {"restart", "NAME[/SLOT]...", 1, CHANGE_NAMES_MAX, F(EMPTY) | F(ACK) | F(WAIT) | TERMS,
      "restart services' instances, one of each at a time, or single ones at once",
      "With --empty a slot whose data are a cache begins again with an empty folder; the former one is kept aside\n"
      "(`kith data`).\n",
@@ -126,11 +127,23 @@ const struct verb kith_verbs[] = {
      "Instances change one at a time, and only while as many are well as were before. A version that does not get well goes back by\n"
      "itself (rollback: 5m in the service file); BACK says why. STATE of a version is good once the service was well with it.\n",
      kith_rollout},
-    {"rollback", "SERVICE", 1, 1, F(ACK) | F(WAIT), "run the version before the present one again",
+    {"rollback", "SERVICE", 1, 1, F(ACK) | F(WAIT) | TERMS,
+     "run the version before the present one again",
      "It is applied again, and goes back by itself if it does not get well. The count stays. Once more brings back the one that was left.\n",
      kith_rollback},
-    {"rm", "NAME...", 1, CHANGE_NAMES_MAX, F(CASCADE) | F(ACK) | F(WAIT),
-     "stop services and forget them", NULL, kith_rm},
+    {"rm", "NAME...", 1, CHANGE_NAMES_MAX,
+     F(CASCADE) | F(FORCE) | F(PURGE) | F(ACK) | F(WAIT) | TERMS, "stop services and forget them",
+     "Their data stay, unless --purge says otherwise; that also works after the service is gone. With --force the peer that is asked\n"
+     "forgets the service at once, whatever needs it, still runs or cannot be reached; NAME may be an id then.\n",
+     kith_rm},
+    {"rename", "NAME NEW", 2, 2, F(ACK) | F(WAIT) | TERMS, "give a service another name",
+     "Nothing restarts. It keeps its id and its data, and whoever knows it by a former name goes on finding it (`kith refs`).\n",
+     kith_rename},
+    {"batch", "FILE", 1, 1, F(ACK) | F(WAIT), "carry out commands that depend on each other",
+     "commands: [{name: db, apply: db.yaml}, {scale: api, count: 5, after: [db]}]. Each begins when those that it comes after are in\n"
+     "effect. It is all or nothing, unless the file says on_failure: stop or continue. It goes on without kith, and without the peer\n"
+     "that took it; --wait follows it to its end. docs/changes.md has all keys.\n",
+     kith_batch},
     {"data", "[SERVICE]", 0, 1, F(REMOVE) | F(ACK),
      "which data there are of services' slots, and where",
      "CURRENT is what a slot goes on with. The others are kept aside by their hosts, since the slot went on without them;\n"
@@ -180,10 +193,30 @@ const struct verb kith_verbs[] = {
     {"conflicts", "", 0, 0, 0, "what was overwritten by writes that did not know of it",
      "A value that lost to a concurrent one is kept for a day (kithd --conflicts), by each peer that saw it lose.\n",
      kith_conflicts},
-    {"undo", "CONFLICT", 1, 1, F(ACK) | F(WAIT),
-     "bring an overwritten value back, by its id in `kith conflicts`",
-     "It is written again, as a command; what it replaces is not a conflict, since this is done knowing of it.\n",
+    {"undo", "COMMAND | CONFLICT", 1, 1, F(FORCE) | F(ACK) | F(WAIT),
+     "change back what a command or a batch changed, or bring an overwritten value back",
+     "By its id in `kith commands`, `kith blame service` or `kith conflicts`. That is a new command, which can be undone in turn. What\n"
+     "has been changed again since is only changed back with --force. Restarts, moves and the removal of data cannot be undone.\n",
      kith_undo},
+    {"blame service", "NAME", 1, 1, F(LIMIT), "who and what changed a service, and because of what",
+     "Oldest first: the commands of people, of scaling and of healing, versions that went back, and slots that got another host.\n"
+     "BECAUSE OF is the chain of commands that led to it; -o wide has the id of the first.\n",
+     kith_blame},
+    {"refs", "[SERVICE]", 0, 1, 0, "where services name each other, and what each name stands for",
+     "STATE is resolved, renamed (the name is a former one of that service) or missing (there is no such service yet).\n",
+     kith_refs},
+    {"registry stale", "", 0, 0, 0, "rows that nobody keeps up or uses, and what removes them",
+     NULL, kith_registry_stale},
+    {"registry collect", "", 0, 0, F(ACK), "delete old rows that nothing refers to",
+     "Old versions, former names and the remains of removed services, as `kith registry stale` lists them. Never a service, its data\n"
+     "or a key.\n",
+     kith_registry_collect},
+    {"registry migrate", "", 0, 0, F(ACK) | F(WAIT),
+     "write the present names where services have former ones",
+     "`kith refs` shows these as renamed. Each such service gets a new version, and restarts if the name is in one of its variables.\n"
+     "`kith undo` takes that back.\n",
+     kith_registry_migrate},
+    {"registry", "", 0, 0, 0, "how many rows each table of the registry has", NULL, kith_registry},
     {"why", "INSTANCE | SERVICE[/SLOT]", 1, 1, 0, "why it is where and what it is", NULL, kith_why},
     {"alerts ack", "ID", 1, 1, F(BY), "say that you look after an alert: nobody else is told of it",
      "ID as `kith alerts` prints it, or a beginning of it. It is for this time: when it ends and comes back people are told again.\n"

@@ -180,6 +180,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     sessions_start(&c->store, x, t);
     control_keys_start(&c->store, t);
     adopt(&c->locals, x, t, start);
+    watch_take_over(&c->watch, x, t, &x->self);
     look_at_mesh(
         c, t); /* before lookups are told: what HAProxy goes on with is to be steered at once */
     x->dirty = true;
@@ -238,6 +239,8 @@ static void take_member(struct control *c, struct turn *t, const struct row *row
         catalog_doubt(&c->context.catalog, t->state, &id, /* on= */ true);
         lost_returned(&c->place.lost, &id, t->now_us);
     }
+    if (m && m->state != MEMBER_STATE_ALIVE && before->state == MEMBER_STATE_ALIVE)
+        watch_take_over(&c->watch, &c->context, t, &id);
     lost_member(&c->place.lost, c->context.catalog.members, &id, t->now_us);
     c->endpoints.bereft_us = t->now_us;
     tell_member(c, t, &id);
@@ -293,6 +296,10 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
         mesh_trials_row(&c->endpoints.lookups.changes, &c->context, t, row);
     else if (row->table == TABLE_ID_FLAG)
         flag_trials_row(&c->flag_reports, &c->endpoints.lookups.changes, &c->context, t, row);
+    else if (row->table == TABLE_ID_COMMAND_EVENT)
+        watch_event(&c->watch, &c->context, t, row);
+    else if (row->table == TABLE_ID_BATCH || row->table == TABLE_ID_DECISION)
+        executor_row(c, t, row);
     else if (row->table == TABLE_ID_ALERT)
         take_alert(c, t, row);
     else if (is_ours(row->table))

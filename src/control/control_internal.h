@@ -8,6 +8,7 @@
 #include "control/alerts/alerts.h"
 #include "control/bridges/bridges.h"
 #include "control/bus/bus_start.h"
+#include "control/commands/executor.h"
 #include "control/commands/watch.h"
 #include "control/common/context.h"
 #include "control/control.h"
@@ -39,6 +40,7 @@ struct control {
     struct endpoint_set endpoints;
     struct key_store store;
     struct watch watch;
+    struct executor executor;
     struct reads reads;
     struct figures figures;
     struct mesh_trust mesh_trust;

@@ -68,6 +68,7 @@ bool control_settle(struct control *c, struct turn *t)
         due(x, failover_settle(&c->endpoints, x, t));
         maintenance_settle(&c->endpoints, x, t);
         watch_settle(&c->watch, x, t);
+        due(x, executor_settle(c, t));
         late = false;
         if (!x->dirty && !x->dirty_elsewhere)
             break;

@@ -66,6 +66,21 @@ void native_remove(struct exchange *x)
     change(x, COMMAND_KIND_RM);
 }
 
+void native_rename(struct exchange *x)
+{
+    change(x, COMMAND_KIND_RENAME);
+}
+
+void native_collect(struct exchange *x)
+{
+    change(x, COMMAND_KIND_COLLECT);
+}
+
+void native_migrate(struct exchange *x)
+{
+    change(x, COMMAND_KIND_MIGRATE);
+}
+
 void native_undo(struct exchange *x)
 {
     struct change request = {0};
@@ -178,7 +193,7 @@ void native_run_job(struct exchange *x)
 /* ---- service files ---- */
 
 /* Programs beside the file are beside nothing here. */
-static const char *beside(const struct service_file *file)
+const char *native_beside(const struct service_file *file)
 {
     for (uint32_t i = 0; i < file->count; i++) {
         const struct service_spec *s = &file->specs[i];
@@ -206,7 +221,7 @@ static int read_services(void *ret, struct bytes text, struct arena *mem,
 static bool read_file(struct exchange *x, struct service_file *ret)
 {
     bool read = native_file(x, read_services, ret);
-    const char *why = read ? beside(ret) : NULL;
+    const char *why = read ? native_beside(ret) : NULL;
 
     if (why)
         answer_error(x, 400, "bad_request", "%s", why);

@@ -77,6 +77,21 @@ void native_drop_issuer(struct exchange *x);
 void native_ways_in(struct exchange *x);
 void native_login(struct exchange *x);
 
+/* Batches, references and the registry. */
+void native_batch(struct exchange *x); /* a file, as `kith batch` takes it */
+void native_undo_command(struct exchange *x);
+void native_rename(struct exchange *x);
+void native_blame(struct exchange *x);
+void native_refs(struct exchange *x);
+void native_registry(struct exchange *x);
+void native_stale(struct exchange *x);
+void native_collect(struct exchange *x);
+void native_migrate(struct exchange *x);
+
+struct service_file;
+/* Why these services cannot be taken over HTTP; NULL: they can. */
+const char *native_beside(const struct service_file *file);
+
 void native_heals(struct exchange *x); /* `all` */
 void native_heal_on(struct exchange *x);
 void native_heal_off(struct exchange *x);

@@ -2,7 +2,7 @@
 kith_spec = static_library(
     'kith_spec',
     files(
-        'alert_file.c', 'heal_file.c', 'map_file.c', 'residency_file.c', 'role_file.c', 'rule_file.c', 'rule_subject.c',
+        'alert_file.c', 'batch_file.c', 'heal_file.c', 'map_file.c', 'residency_file.c', 'role_file.c', 'rule_file.c', 'rule_subject.c',
         'alert_when.c',
         'abroad_keys.c',
         'artifact_keys.c',

@@ -153,19 +153,25 @@ static void read_documents(struct file *f, const struct yaml_node *documents)
     check_cycles(f);
 }
 
-int service_file_read(struct service_file *ret, struct bytes text, struct arena *mem,
-                      struct spec_errors *errors)
+void service_file_read_nodes(struct service_file *ret, const struct yaml_node *services,
+                             struct arena *mem, struct spec_errors *errors)
 {
     struct schema_context context = {.mem = mem, .errors = errors, .prefix = ""};
     struct file f = {.c = &context};
+
+    read_documents(&f, services);
+    if (!errors->count)
+        *ret = (struct service_file){.specs = f.specs, .count = f.count};
+}
+
+int service_file_read(struct service_file *ret, struct bytes text, struct arena *mem,
+                      struct spec_errors *errors)
+{
     struct yaml_node *documents;
     int result = yaml_parse(&documents, text, mem, errors);
 
     if (result)
         return result;
-    read_documents(&f, documents);
-    if (errors->count)
-        return SPEC_BAD;
-    *ret = (struct service_file){.specs = f.specs, .count = f.count};
-    return 0;
+    service_file_read_nodes(ret, documents, mem, errors);
+    return errors->count ? SPEC_BAD : 0;
 }

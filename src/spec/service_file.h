@@ -56,4 +56,10 @@ struct service_file {
 int service_file_read(struct service_file *ret, struct bytes text, struct arena *mem,
                       struct spec_errors *errors);
 
+struct yaml_node;
+
+/* The same of services that stand in another file, in a row. With errors *ret stays as it is. */
+void service_file_read_nodes(struct service_file *ret, const struct yaml_node *services,
+                             struct arena *mem, struct spec_errors *errors);
+
 #endif

@@ -60,6 +60,7 @@ struct members;
 #define FEATURE_ROLES    3 /* tables role, token, login and app_token, ${token} */
 #define FEATURE_HEALTH   3 /* startup, liveness, on_loss, message get_health, table past_edges */
 #define FEATURE_REALMS   3 /* table realm */
+#define FEATURE_BATCHES  3 /* tables batch and decision, the commands rename and collect */
 #define FEATURE_CROSSING 3 /* topic_message.abroad */
 #define FEATURE_MESH     2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 

@@ -3,6 +3,7 @@
 #include "state/hash.h"
 #include "state/table.h"
 #include "wire/gen/access.h"
+#include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/graph.h"
 #include "wire/gen/secret.h"
@@ -46,6 +47,8 @@ static const struct table_law laws[] = {
     [TABLE_ID_VERSION] = {&version_row_struct, RULE_STAMP, false, 32, 32},
     [TABLE_ID_JOB] = {&job_row_struct, RULE_MAJOR, false, 16, 16},
     [TABLE_ID_LEASE] = {&lease_row_struct, RULE_MAJOR, false, 20, 32},
+    [TABLE_ID_BATCH] = {&batch_row_struct, RULE_MAJOR, false, 16, 16},
+    [TABLE_ID_DECISION] = {&decision_row_struct, RULE_MAJOR, false, 1, 32},
     [TABLE_ID_VOTERS] = {&voters_row_struct, RULE_MAJOR, false, 1, 32},
     [TABLE_ID_SECRET] = {&secret_row_struct, RULE_MAJOR, false, 1, 64},
     [TABLE_ID_SEALING_KEY] = {&sealing_key_row_struct, RULE_STAMP, false, 65, 65},

@@ -308,6 +308,9 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_IMPACT:
     case WIRE_GET_HEALTH:
     case WIRE_GET_COMMANDS:
+    case WIRE_GET_BLAME:
+    case WIRE_GET_REFS:
+    case WIRE_GET_REGISTRY:
     case WIRE_GET_WHY:
     case WIRE_GET_WHY_NOT:
     case WIRE_GET_WHAT_IF:
@@ -348,6 +351,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_GET_LOGS:
         return AUTHORITY_LOGS;
     case WIRE_APPLY:
+    case WIRE_SUBMIT_BATCH:
     case WIRE_EXEC:
     case WIRE_INVITE_BRIDGE: /* what leaves the cluster, and which others are believed */
     case WIRE_JOIN_BRIDGE:

@@ -3,6 +3,7 @@
 #include "base/duration.h"
 #include "view/access_fields.h"
 #include "view/alert_fields.h"
+#include "view/batch_fields.h"
 #include "view/bridge_fields.h"
 #include "view/flag_fields.h"
 #include "view/graph_fields.h"
@@ -19,13 +20,6 @@
 #include "wire/shown.h"
 
 /* ---- cells that combine fields ---- */
-
-static json_t *step_node(const void *item)
-{
-    const struct command_step *s = item;
-
-    return column_text_or_id(s->node_name, &s->node);
-}
 
 static json_t *percent(uint32_t permille)
 {
@@ -194,29 +188,7 @@ static const struct column info_items[] = {
 };
 static COLUMNS(info, info);
 
-/* ---- commands, reasons, events ---- */
-
-static const struct column step_items[] = {
-    {.name = "state", .title = "STATE", .field = "state"},
-    {.name = "at", .title = "AT", .field = "at_ms", .as = COLUMN_TIME},
-    {.name = "node", .field = "node"},
-    {.name = "node_name", .field = "node_name"},
-    {.title = "NODE", .as = COLUMN_MADE, .make = step_node},
-    {.name = "why", .title = "WHY", .field = "why"},
-};
-static COLUMNS(step, command_step);
-
-static const struct column command_items[] = {
-    {.name = "id", .title = "ID", .field = "id"},
-    {.name = "kind", .title = "KIND", .field = "kind"},
-    {.name = "state", .title = "STATE", .field = "state"},
-    {.name = "author", .title = "AUTHOR", .field = "author"},
-    {.name = "at", .title = "AT", .field = "at_ms", .as = COLUMN_TIME},
-    {.name = "cause", .title = "CAUSE", .wide = true, .field = "cause"},
-    {.name = "args", .title = "ARGS", .field = "args", .as = COLUMN_MAP},
-    {.name = "history", .field = "history", .as = COLUMN_ROWS, .rows = &step_columns},
-};
-static COLUMNS(command, command_info);
+/* ---- reasons, events ---- */
 
 static const struct column why_items[] = {{.name = "lines", .field = "lines"}};
 static COLUMNS(why, why);
@@ -404,6 +376,10 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_IMPACT_LIST, .list = "services", .columns = &impact_columns},
     {.kind = WIRE_HEALTH_REPORT, .columns = &health_columns},
     {.kind = WIRE_COMMANDS, .list = "commands", .columns = &command_columns},
+    {.kind = WIRE_BLAME, .list = "entries", .columns = &blame_columns},
+    {.kind = WIRE_REFS, .list = "refs", .columns = &ref_columns},
+    {.kind = WIRE_REGISTRY, .list = "tables", .columns = &table_columns},
+    {.kind = WIRE_STALE_LIST, .list = "stale", .columns = &stale_columns},
     {.kind = WIRE_ROLLOUT, .columns = &rollout_columns},
     {.kind = WIRE_WHY, .columns = &why_columns, .text = "lines"},
     {.kind = WIRE_EVENTS, .list = "events", .columns = &event_columns},

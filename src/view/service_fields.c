@@ -101,6 +101,7 @@ static const struct column service_items[] = {
     {.name = "coordinator_name", .field = "coordinator_name"},
     {.title = "COORDINATOR", .as = COLUMN_MADE, .make = service_coordinator},
     {.name = "spec_id", .title = "SPEC", .wide = true, .field = "spec_id"},
+    {.name = "version", .field = "version"},
     {.name = "aliases", .title = "ALIASES", .wide = true, .field = "aliases"},
     {.name = "held", .title = "HELD", .wide = true, .field = "held"},
     {.name = "registered", .title = "REGISTERED", .wide = true, .field = "registered"},

@@ -676,6 +676,27 @@ def roles_and_tokens(cluster):
     expect("so no login", call(peer, "POST", "/login", {"id_token": "a.b.c"})[0], 403)
 
 
+def a_batch_is_explained_and_undone(cluster):
+    """A batch creates a service, which is renamed; both are in its blame, and the batch is undone."""
+    peer = cluster.peers[0]
+    service = {"service": "made", "count": 0, "run": {"exec": ["true"]}, "wants": ["wbe"]}
+    expect("a file from here", call(peer, "POST", "/batches", {"commands": [{"apply": "made.yaml"}]})[0], 400)
+    status, _, answer = call(peer, "POST", "/batches", {"commands": [{"apply": service}]})
+    expect("taken", status, 202)
+    batch = "/commands/" + answer["command"]
+    wait("it is done", lambda: get(peer, batch)["state"] == "done", 60)
+    expect("renamed", call(peer, "POST", "/services/made/rename", {"name": "called"})[0], 202)
+    expect("blame", [e["kind"] for e in get(peer, "/services/called/blame")], ["apply", "rename"])
+    expect("its references", [r["state"] for r in get(peer, "/services/called/refs")], ["renamed", "missing"])
+    expect("migrated", call(peer, "POST", "/registry/migrate")[0], 202)
+    expect("all references", [r["name"] for r in get(peer, "/refs") if r["from"] == "called"], ["wbe"])
+    expect("undone", call(peer, "POST", batch + "/undo")[0], 202)
+    wait("it is gone", lambda: call(peer, "GET", "/services/called")[0] == 404, 30)
+    expect("tables", "command" in [t["table"] for t in get(peer, "/registry")], True)
+    expect("nothing to collect", [s for s in get(peer, "/registry/stale") if "collect" in s["remedy"]], [])
+    expect("collected", call(peer, "POST", "/registry/collect")[0], 202)
+
+
 def the_rest_of_the_document_was_asked(cluster):
     """Every operation that docs/openapi.yaml has was asked here."""
     if not jsonschema:
@@ -751,6 +772,7 @@ def main():
             alerts_are_listed_and_silenced,
             flags_are_put_and_read,
             healing_is_switched_on_and_off, roles_and_tokens,
+            a_batch_is_explained_and_undone,
             the_mesh_is_told,
             the_rest_of_the_document_was_asked,
             hosts_leave_and_are_forgotten,

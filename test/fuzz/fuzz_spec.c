@@ -1,6 +1,7 @@
-/* Everything that people write, as five readers see it. None may crash, leak, or hang; each says
+/* Everything that people write, as its readers see it. None may crash, leak, or hang; each says
  * either "fine" or what is wrong, and what was fine fits into a record. */
 #include "spec/alert_file.h"
+#include "spec/batch_file.h"
 #include "spec/compose.h"
 #include "spec/config.h"
 #include "spec/encoding.h"
@@ -53,6 +54,21 @@ static void read_alerts(struct bytes text)
         assert(put_alert_rules_decode(&again, buf_bytes(&out), &mem, &why) == 0);
     }
     buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+static void read_batch(struct bytes text)
+{
+    struct arena mem = {0};
+    struct spec_errors errors;
+    struct batch_file file;
+    struct wire_error why;
+
+    spec_errors_init(&errors, "fuzz", text, &mem);
+    int result = batch_file_read(&file, text, &mem, &errors);
+
+    assert(result == (errors.count ? SPEC_BAD : 0));
+    assert(result || wire_check(&submit_batch_struct, &file.batch, &why) == 0);
     arena_deinit(&mem);
 }
 
@@ -118,6 +134,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     read_services(buf_bytes(&plain));
     buf_deinit(&plain);
     read_alerts(bytes_of(data, size));
+    read_batch(bytes_of(data, size));
     read_compose(bytes_of(data, size));
     read_others(bytes_of(data, size));
     return 0;

@@ -1,6 +1,7 @@
 #include "control/access/quotas.h"
 
 #include "control/catalog/service_status.h"
+#include "wire/gen/batch.h"
 
 struct usage {
     uint64_t keys;
@@ -132,20 +133,44 @@ static const char *keys_excess(const struct turn *t, struct bytes payload,
 
 /* ---- services ---- */
 
-static const char *services_excess(const struct catalog *all, struct bytes payload,
-                                   const struct authority_subject *who, struct arena *mem)
+static uint32_t count_new(const struct catalog *all, const struct service_spec *specs, uint32_t n)
 {
-    struct apply request;
-    struct wire_error err;
-    uint32_t more = 0, used = 0;
-    const struct service *s;
+    uint32_t more = 0;
 
-    if (apply_decode(&request, payload, mem, &err))
-        return NULL;
-    for (uint32_t i = 0; i < request.specs_n; i++) {
-        s = catalog_find(all, request.specs[i].name);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct service *s = catalog_named(all, specs[i].name);
+
         more += !s || !service_kept(all, s);
     }
+    return more;
+}
+
+/* At most: what a batch removes, or applies twice, is not taken off. */
+static uint32_t count_created(const struct catalog *all, const struct incoming *in,
+                              struct arena *mem)
+{
+    struct submit_batch batch;
+    struct apply apply;
+    struct wire_error err;
+    uint32_t more = 0;
+
+    if (in->envelope->kind == WIRE_APPLY)
+        return apply_decode(&apply, in->payload, mem, &err)
+                   ? 0
+                   : count_new(all, apply.specs, apply.specs_n);
+    if (submit_batch_decode(&batch, in->payload, mem, &err))
+        return 0;
+    for (uint32_t i = 0; i < batch.steps_n; i++)
+        more += count_new(all, batch.steps[i].specs, batch.steps[i].specs_n);
+    return more;
+}
+
+static const char *services_excess(const struct catalog *all, const struct incoming *in,
+                                   const struct authority_subject *who, struct arena *mem)
+{
+    uint32_t more = count_created(all, in, mem), used = 0;
+    const struct service *s;
+
     if (!more)
         return NULL;
     SERVICES_FOREACH(s, all)
@@ -165,7 +190,8 @@ const char *quotas_excess(const struct context *c, const struct turn *t, const s
 {
     if (in->envelope->kind == WIRE_CHANGE_KEYS && (who->limits.keys || who->limits.bytes))
         return keys_excess(t, in->payload, who, mem);
-    if (in->envelope->kind == WIRE_APPLY && who->limits.services)
-        return services_excess(&c->catalog, in->payload, who, mem);
+    if ((in->envelope->kind == WIRE_APPLY || in->envelope->kind == WIRE_SUBMIT_BATCH) &&
+        who->limits.services)
+        return services_excess(&c->catalog, in, who, mem);
     return NULL;
 }

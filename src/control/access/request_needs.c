@@ -4,6 +4,7 @@
 #include "control/control_internal.h"
 #include "control/requests/find_instance.h"
 #include "wire/frame.h"
+#include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/flag.h"
 #include "wire/gen/health.h"
@@ -14,7 +15,7 @@
 #define OWN_SERVICES                                                                               \
     "kith-" /* those that Kith runs for itself get keys to all of the message bus */
 
-void needs_add(struct needs *n, enum access_right right, struct access_object object)
+static void add(struct needs *n, enum access_right right, struct access_object object)
 {
     if (n->count == n->room) {
         struct access_rule *former = n->items;
@@ -25,6 +26,20 @@ void needs_add(struct needs *n, enum access_right right, struct access_object ob
             memcpy(n->items, former, n->count * sizeof(*former));
     }
     n->items[n->count++] = (struct access_rule){right, object};
+}
+
+/* A former name or an id is no way around the rules for a service's present name. Instances go on reporting, which is to
+ * write, under the name that they were started with. */
+void needs_add(struct needs *n, enum access_right right, struct access_object object)
+{
+    bool guarded = object.kind == OBJECT_KIND_SERVICE && !object.prefix &&
+                   (right == ACCESS_RIGHT_READ || right == ACCESS_RIGHT_RUN);
+    const struct service *s =
+        guarded ? catalog_meant(&n->control->context.catalog, object.name) : NULL;
+
+    add(n, right, object);
+    if (s && !bytes_equal(s->row.name, object.name))
+        add(n, right, authority_one(OBJECT_KIND_SERVICE, s->row.name));
 }
 
 void needs_here(struct needs *n, enum access_right right, enum object_kind kind)
@@ -134,9 +149,31 @@ static void change(struct needs *n, const void *request)
         if (r->cascade)
             NEED_ALL(RUN, SERVICE);
         return;
-    default: /* stop_all; and undo, which may be about any row */
+    case COMMAND_KIND_RENAME:
+        NEED(RUN, SERVICE, r->service);
+        NEED(RUN, SERVICE, r->name);
+        if (bytes_starts(r->name, bytes_str(OWN_SERVICES)))
+            NEED_ALL(RUN, ANY);
+        return;
+    default: /* stop_all; and undo, collect and migrate, which may be about any row */
         NEED_ALL(RUN, ANY);
     }
+}
+
+static void batch(struct needs *n, const void *request)
+{
+    const struct submit_batch *r = request;
+
+    for (uint32_t i = 0; i < r->steps_n; i++) {
+        const struct batch_step *step = &r->steps[i];
+
+        if (step->change)
+            change(n, step->change);
+        else
+            apply(n, &(struct apply){.specs = step->specs, .specs_n = step->specs_n});
+    }
+    if (!r->steps_n)
+        NEED_ALL(RUN, SERVICE);
 }
 
 static void logs(struct needs *n, const void *request)
@@ -321,6 +358,10 @@ static const struct line lines[] = {
 
     BY(APPLY, apply),
     BY(CHANGE, change),
+    BY(SUBMIT_BATCH, batch),
+    FIELD(GET_BLAME, SEE, SERVICE, get_blame, service),
+    ALL(GET_REFS, SEE, SERVICE),
+    ALL(GET_REGISTRY, SEE, CLUSTER),
     FIELD(RUN_JOB, RUN, SERVICE, run_job, service),
     BY(EXEC, exec),
     BY(CHECK_NOW, check_now),

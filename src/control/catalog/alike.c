@@ -95,6 +95,7 @@ bool spec_same_process(const struct service_spec *a, const struct service_spec *
 {
     return same_texts(a->argv, a->argv_n, b->argv, b->argv_n) &&
            same_pairs(a->env, a->env_n, b->env, b->env_n) && same_ports(a, b) &&
+           (!a->bus.uses || bytes_equal(a->name, b->name)) && /* its key is made for the name */
            bytes_equal(a->user, b->user) && same_limits(&a->limits, &b->limits) &&
            same_devices(&a->resources, &b->resources) &&
            same_texts(a->before_stop.argv, a->before_stop.argv_n, b->before_stop.argv,

@@ -140,15 +140,13 @@ static void service_free(struct catalog *c, struct service *s)
 void catalog_deinit(struct catalog *c)
 {
     struct service *s;
-    struct content *n;
 
     while ((s = sorted_list_at(&c->services, (struct sorted_list_place){0})) != NULL)
         service_free(c, s);
     sorted_list_deinit(&c->services);
     ulid_index_deinit(&c->by_id);
-    NAMES_FOREACH(n, c)
-    content_release(n);
-    sorted_list_deinit(&c->names);
+    names_deinit(&c->names);
+    names_deinit(&c->renamed);
     sorted_list_deinit(&c->touched);
     sorted_list_deinit(&c->instances);
     leases_deinit(&c->leases);
@@ -160,23 +158,6 @@ void catalog_deinit(struct catalog *c)
 struct service *catalog_get(const struct catalog *c, const struct ulid *id)
 {
     return (struct service *)(uintptr_t)ulid_index_find(&c->by_id, id);
-}
-
-/* ---- names ---- */
-
-struct service *catalog_find(const struct catalog *c, struct bytes name)
-{
-    struct ulid id;
-    struct service *s = names_find(&c->names, name, &id) ? catalog_get(c, &id) : NULL;
-
-    return s && s->known ? s : NULL;
-}
-
-bool service_is_alias(const struct catalog *c, const struct service *s)
-{
-    struct ulid id;
-
-    return names_find(&c->names, s->row.name, &id) && !ulid_equal(&id, &s->id);
 }
 
 struct placement *catalog_placement(const struct service *s, const struct slot *slot)
@@ -233,21 +214,18 @@ static void stir(const struct catalog *c, struct service *s)
 
     if (!s->known || (s->stirred && s->stirred == round))
         return;
+    struct bytes former = {0};
+
     lookup_changes_service(c->lookups, s->row.name);
+    while (names_next_former(c, &s->id, &former))
+        lookup_changes_service(c->lookups, former);
     s->stirred = round;
 }
 
 /* The name means another service now, or none. */
 static void name_moved(struct catalog *c, struct bytes name)
 {
-    struct service before_all = {0}; /* a key: of no id */
-    struct mention first = {.name = name, .service = &before_all};
-    struct mention *m;
-
-    TREE_FOREACH_FROM(m, mention_tree, TREE_FROM(mention_tree, &c->mentions, &first))
-    {
-        if (!bytes_equal(m->name, name))
-            return;
+    for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
         mentions_edges(c, m->service);
         touch_all(c, m->service);
     }
@@ -256,7 +234,7 @@ static void name_moved(struct catalog *c, struct bytes name)
 static void take_name(struct catalog *c, const struct row *row)
 {
     c->given++;
-    names_take(&c->names, row);
+    names_take(c, row);
     lookup_changes_service(c->lookups, row->key);
     name_moved(c, row->key);
 }

@@ -87,6 +87,7 @@ struct catalog {
     uint32_t known, scaled;     /* of them */
     struct sorted_list touched; /* services, by id */
     struct sorted_list names;   /* the contents of their rows, by name; see NAMES_FOREACH */
+    struct sorted_list renamed; /* those of them whose service has had several */
     struct mention_tree mentions;
     struct sorted_list instances; /* of all hosts, by the hash of their keys */
     struct here_tree here;        /* placements on this host, and of slots that move to it */
@@ -107,7 +108,7 @@ struct catalog {
 };
 #define CATALOG_UNKNOWN (-1)
 
-/* for each name in order, as a content `n` (a variable of the caller's) whose key is the name */
+/* for each name in order, former ones too, as a content `n` (a variable of the caller's) whose key is the name */
 #define NAMES_FOREACH(n, catalog) INSTANCES_FOREACH (n, &(catalog)->names)
 
 /* for each service in order of ids, known or not; none may come or go meanwhile */
@@ -153,8 +154,12 @@ void catalog_member(struct catalog *c, const struct state *state, const struct u
                     kith_time now_us);
 
 struct service *catalog_get(const struct catalog *c, const struct ulid *id); /* known or not */
-struct service *catalog_find(const struct catalog *c,
-                             struct bytes name); /* known, the one in effect */
+/* Known, and the one in effect; also by a former name (references.h). */
+struct service *catalog_find(const struct catalog *c, struct bytes name);
+/* Only by its present name. */
+struct service *catalog_named(const struct catalog *c, struct bytes name);
+/* As people name one: as catalog_find(), or by its id. */
+struct service *catalog_meant(const struct catalog *c, struct bytes word);
 struct placement *catalog_placement(const struct service *s, const struct slot *slot);
 struct instance *catalog_instance(const struct catalog *c, const struct ulid *node,
                                   const struct ulid *id);

@@ -75,16 +75,29 @@ void mentions_edges(struct catalog *c, const struct service *s)
     arena_deinit(&mem);
 }
 
-bool mentions_relate(const struct catalog *c, const struct service *s)
+const struct mention *mentions_first(const struct catalog *c, struct bytes name)
 {
     struct service before_all = {0}; /* a key: of no id */
-    struct mention first = {.name = s->row.name, .service = &before_all};
-    struct mention *m =
+    struct mention first = {.name = name, .service = &before_all};
+    const struct mention *m =
         TREE_FROM(mention_tree, (struct mention_tree *)(uintptr_t)&c->mentions, &first);
 
-    if (s->mentions_n > 1)
+    return m && bytes_equal(m->name, name) ? m : NULL;
+}
+
+const struct mention *mentions_next(const struct mention *m)
+{
+    const struct mention *next = TREE_NEXT(mention_tree, NULL, (struct mention *)(uintptr_t)m);
+
+    return next && bytes_equal(next->name, m->name) ? next : NULL;
+}
+
+bool mentions_relate(const struct catalog *c, const struct service *s)
+{
+    const struct mention *m = mentions_first(c, s->row.name);
+
+    /* One that was renamed may be needed by a former name. */
+    if (s->mentions_n > 1 || names_next_former(c, &s->id, &(struct bytes){0}))
         return true;
-    if (m && m->service == s)
-        m = TREE_NEXT(mention_tree, &c->mentions, m);
-    return m && bytes_equal(m->name, s->row.name);
+    return m && (m->service != s || mentions_next(m));
 }

@@ -11,6 +11,10 @@ void mentions_clear(struct catalog *c, struct service *s);
 /* Puts the edges to those that it needs, as far as they exist, into the graph. */
 void mentions_edges(struct catalog *c, const struct service *s);
 
+/* Those of one name, in order of service; NULL at the end. */
+const struct mention *mentions_first(const struct catalog *c, struct bytes name);
+const struct mention *mentions_next(const struct mention *m);
+
 /* It needs others, or others need it. */
 bool mentions_relate(const struct catalog *c, const struct service *s);
 

@@ -1,7 +1,6 @@
 #include "control/catalog/names.h"
 
-#include "state/content.h"
-#include "wire/gen/service.h"
+#include "control/catalog/catalog.h"
 
 #include <string.h>
 
@@ -20,7 +19,10 @@ static bool read_name(struct bytes value, struct ulid *ret)
     struct arena mem = {0};
     struct wire_error err;
 
-    if (value.len == sizeof(head) + sizeof(ret->b) && memcmp(value.data, head, sizeof(head)) == 0) {
+    /* With `renamed` it is a map of two, which begins in the same way. */
+    if (value.len >= sizeof(head) + sizeof(ret->b) &&
+        (value.data[0] == 0x81 || value.data[0] == 0x82) &&
+        memcmp(value.data + 1, head + 1, sizeof(head) - 1) == 0) {
         memcpy(ret->b, value.data + sizeof(head), sizeof(ret->b));
         return true;
     }
@@ -50,13 +52,13 @@ bool names_find(const struct sorted_list *names, struct bytes name, struct ulid 
     return n && read_name(content_value(n), ret);
 }
 
-void names_take(struct sorted_list *names, const struct row *row)
+static void take(struct sorted_list *names, const struct row *row, bool belongs)
 {
     struct sorted_list_place place;
     struct content *former = name_at(names, row->key, &place);
     struct ulid id;
 
-    if (row->flags & ROW_TOMBSTONE) {
+    if (!belongs) {
         if (!former)
             return;
         sorted_list_take(names, &by_name, place);
@@ -70,4 +72,77 @@ void names_take(struct sorted_list *names, const struct row *row)
             sorted_list_put(names, &by_name, place, now);
         content_release(former);
     }
+}
+
+void names_take(struct catalog *c, const struct row *row)
+{
+    bool there = !(row->flags & ROW_TOMBSTONE);
+    struct name_row says;
+    struct wire_error err;
+
+    take(&c->names, row, there);
+    take(&c->renamed, row,
+         there && !name_row_decode(&says, row->value, &c->scratch, &err) && says.renamed);
+}
+
+void names_deinit(struct sorted_list *names)
+{
+    struct content *n;
+
+    INSTANCES_FOREACH (n, names)
+        content_release(n);
+    sorted_list_deinit(names);
+}
+
+bool names_next_former(const struct catalog *c, const struct ulid *service, struct bytes *name)
+{
+    const struct sorted_list *all = &c->renamed;
+    const struct content *n;
+    struct ulid id;
+
+    if (!all->count)
+        return false;
+    for (struct sorted_list_place place = sorted_list_from(all, &by_name, name);
+         (n = sorted_list_at(all, place)) != NULL; place = sorted_list_next(all, place)) {
+        if (!bytes_equal(content_key(n), *name) && read_name(content_value(n), &id) &&
+            ulid_equal(&id, service)) {
+            *name = content_key(n);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- for catalog.h ---- */
+
+struct service *catalog_find(const struct catalog *c, struct bytes name)
+{
+    struct ulid id;
+    struct service *s = names_find(&c->names, name, &id) ? catalog_get(c, &id) : NULL;
+
+    return s && s->known ? s : NULL;
+}
+
+struct service *catalog_named(const struct catalog *c, struct bytes name)
+{
+    struct service *s = catalog_find(c, name);
+
+    return s && bytes_equal(s->row.name, name) ? s : NULL;
+}
+
+struct service *catalog_meant(const struct catalog *c, struct bytes word)
+{
+    struct service *s = catalog_find(c, word);
+    struct ulid id;
+
+    if (!s && ulid_parse(&id, word) == 0)
+        s = catalog_get(c, &id);
+    return s && s->known ? s : NULL;
+}
+
+bool service_is_alias(const struct catalog *c, const struct service *s)
+{
+    struct ulid id;
+
+    return names_find(&c->names, s->row.name, &id) && !ulid_equal(&id, &s->id);
 }

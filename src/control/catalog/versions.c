@@ -81,6 +81,44 @@ const struct service_spec *version_spec(const struct state *state, const struct 
     return &value->spec;
 }
 
+struct ulid version_command(const struct state *state, const struct ulid *service,
+                            const struct ulid *spec)
+{
+    struct ulid key[2] = {*service, *spec};
+    struct arena mem = {0};
+    struct spec_row says;
+    struct wire_error err;
+    struct row row;
+    bool known = state_look(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
+                 !spec_row_decode(&says, row.value, &mem, &err);
+
+    arena_deinit(&mem);
+    return known ? says.command : (struct ulid){0};
+}
+
+struct last_change version_last_change(const struct state *state, const struct ulid *service)
+{
+    const struct row *own = state_held(state, TABLE_ID_SERVICE, ulid_bytes(service));
+    const struct row *count = state_held(state, TABLE_ID_COUNT, ulid_bytes(service));
+    struct last_change ret = {0};
+    struct arena mem = {0};
+    struct service_row says;
+    struct count_row counts;
+    struct wire_error err;
+
+    if (count && (!own || count->version.minor > own->version.minor)) {
+        ret.stamp = count->version.minor;
+        if (!count_row_decode(&counts, count->value, &mem, &err))
+            ret.command = counts.command;
+    } else if (own) {
+        ret.stamp = own->version.minor;
+        if (!service_row_decode(&says, own->value, &mem, &err))
+            ret.command = says.command;
+    }
+    arena_deinit(&mem);
+    return ret;
+}
+
 kith_time version_applied_us(const struct state *state, const struct ulid *service,
                              const struct ulid *spec)
 {

@@ -21,6 +21,18 @@ struct ulid version_in_effect(const struct state *state, const struct ulid *serv
 const struct service_spec *version_spec(const struct state *state, const struct ulid *service,
                                         const struct ulid *spec, struct arena *mem);
 
+/* The command that wrote it; zero: not known here. */
+struct ulid version_command(const struct state *state, const struct ulid *service,
+                            const struct ulid *spec);
+
+/* The last change of a service's row or count. Its command is what people call the version of the service. */
+struct last_change {
+    struct ulid command; /* zero: none, or the rows are deleted */
+    uint64_t stamp;
+};
+
+struct last_change version_last_change(const struct state *state, const struct ulid *service);
+
 /* By the wall clock of who applied it; 0: it is not known here. */
 kith_time version_applied_us(const struct state *state, const struct ulid *service,
                              const struct ulid *spec);

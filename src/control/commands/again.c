@@ -62,6 +62,7 @@ bool again_slot(struct draft *r, const struct service *s, const struct change *r
                                 .instance = p->row.instance,
                                 .reasons = &reason,
                                 .reasons_n = 1,
+                                .cause = r->id,
                                 .again_ms = started_ms};
 
     if (request->empty) {

@@ -1,35 +1,24 @@
 #include "control/commands/command.h"
 
+#include "control/catalog/references.h"
 #include "control/commands/again.h"
-#include "control/commands/draft.h"
+#include "control/commands/desire.h"
+#include "control/commands/rename.h"
 #include "control/commands/resize.h"
+#include "control/commands/revert.h"
 #include "control/commands/revise.h"
+#include "control/commands/stale.h"
 #include "control/commands/stay.h"
 #include "control/commands/undo.h"
 #include "control/commands/vet.h"
 #include "control/commands/vet_secrets.h"
+#include "control/common/reply.h"
 #include "control/control_internal.h"
 
-#define HALT_KEY "halt"
+#define HALT_KEY     "halt"
+#define WARNINGS_MAX 4u /* in the answer to an apply: `kith refs` has all */
 
 /* -- apply -- */
-
-static void say(struct draft *r, const char *what, struct bytes name)
-{
-    buf_printf(&r->text, "%s%s " BYTES_FMT, r->text.len ? ", " : "", what, BYTES_ARG(name));
-}
-
-static void create(struct draft *r, const struct service_spec *spec, const struct ulid *id,
-                   const struct ulid *spec_id)
-{
-    struct service_row row = {.name = spec->name, .spec = *spec_id};
-
-    draft_put_spec(r, id, spec_id, spec);
-    draft_put_count(r, id, spec->count, spec->every_host);
-    draft_put_name(r, spec->name, id);
-    draft_put_service(r, id, &row);
-    say(r, "created", spec->name);
-}
 
 /* A file that is applied again leaves alone what was decided by the service's work. */
 static uint32_t count_of(const struct service *s, const struct service_spec *spec)
@@ -45,14 +34,14 @@ static void change_spec(struct draft *r, const struct service *s, const struct s
                         const struct ulid *spec_id)
 {
     const struct service_spec *is = service_spec(&r->control->context.catalog, s);
-    struct service_spec sized = is ? resize_kept(is, asked) : *asked, *spec = &sized;
+    struct service_spec sized = revise_kept(r, s, asked), *spec = &sized;
     uint32_t count = count_of(s, spec);
     bool counted = s->counted && s->count.count == count && s->count.every_host == spec->every_host;
     bool same = is && revise_same(is, spec);
     struct ulid id = s->id, applied = service_applied(s);
     struct service_row row = s->row;
 
-    say(r, same && counted ? "unchanged" : "changed", spec->name);
+    draft_say(r, same && counted ? "unchanged" : "changed", spec->name);
     if (!counted)
         draft_put_count(r, &id, count, spec->every_host);
     row.name = spec->name;
@@ -68,39 +57,107 @@ static void apply_all(struct draft *r, const struct apply *request)
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
         struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, k);
-        struct service *s = catalog_find(&r->control->context.catalog, spec->name);
+        struct service *s = catalog_named(&r->control->context.catalog, spec->name);
 
         if (s)
             change_spec(r, s, spec, &spec_id);
         else
-            create(r, spec, &r->services[k], &spec_id);
+            desire_create(r, spec, &r->services[k], &spec_id, DESIRED_RUNNING);
     }
 }
 
-/* A peer that cannot write shared rows says so, and the client asks another. */
-static bool can_write(struct context *c, struct turn *t, const struct incoming *in)
+/* False: one of the names cannot be had here, which r->text says. */
+static bool may_have_names(struct draft *r, const struct apply *request)
 {
-    if (c->halting)
-        turn_fail(t, in, FAIL_CODE_NOT_READY, "the cluster is stopping");
-    else if (c->leaving)
-        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host is leaving: ask another");
-    else if (ulid_is_zero(&t->post->cluster))
-        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
-    else if (state_clock_ahead(t->state))
-        turn_fail(t, in, FAIL_CODE_NOT_READY,
-                  "this host's clock is ahead of most others': set it, or ask another host");
-    else
-        return true;
-    return false;
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (draft_elsewhere(r, request->specs[k].name) ||
+            !rename_is_free(r, request->specs[k].name, /* taker= */ NULL))
+            return false;
+    }
+    return true;
 }
 
-static bool any_elsewhere(struct draft *r, const struct apply *request)
+/* True: there was something to say. */
+static bool warn_of(struct draft *r, const struct service_spec *spec, const struct reference *ref)
 {
-    uint32_t i = 0;
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service *to = catalog_find(c, ref->name);
 
-    while (i < request->specs_n && !draft_elsewhere(r, request->specs[i].name))
-        i++;
-    return i < request->specs_n;
+    if (to ? bytes_equal(to->row.name, ref->name) : ref->optional)
+        return false;
+    buf_printf(&r->text, "; warning: " BYTES_FMT " has " BYTES_FMT " under `%s:`, which ",
+               BYTES_ARG(spec->name), BYTES_ARG(ref->name), ref->key);
+    if (to) {
+        buf_printf(&r->text, "is called " BYTES_FMT " now", BYTES_ARG(to->row.name));
+        return true;
+    }
+    struct bytes near = references_nearest(c, ref->name, &r->mem);
+
+    buf_str(&r->text, "is no service yet");
+    if (near.len && !bytes_equal(near, spec->name))
+        buf_printf(&r->text, " (did you mean " BYTES_FMT "?)", BYTES_ARG(near));
+    return true;
+}
+
+static void warn_of_references(struct draft *r, const struct apply *request)
+{
+    uint32_t warnings = 0;
+    struct reference ref;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        uint32_t at = 0;
+
+        while (warnings < WARNINGS_MAX && references_next(&request->specs[k], &at, &ref))
+            warnings += warn_of(r, &request->specs[k], &ref);
+    }
+}
+
+static void carry_out_apply(struct draft *r, const struct apply *request)
+{
+    struct vet_error why = {0};
+
+    if (may_have_names(r, request) &&
+        vet_apply(&r->control->context.catalog, request, r->services, &why) &&
+        vet_secrets(r->turn->state, request, &why)) {
+        apply_all(r, request);
+        warn_of_references(r, request);
+        draft_accept(r);
+    } else {
+        if (why.service.len)
+            buf_printf(&r->text, BYTES_FMT ": ", BYTES_ARG(why.service));
+        buf_append(&r->text, why.text.data, why.text.len);
+        r->services_n = 0; /* those it would have made are not there */
+        draft_reject(r, why.service);
+    }
+    buf_deinit(&why.text);
+}
+
+static void set_terms(struct draft *r, const struct command_terms *terms, const struct ulid *cause)
+{
+    r->terms = *terms;
+    if (ulid_is_zero(&terms->cause))
+        r->terms.cause = *cause;
+    if (terms->step.len)
+        draft_arg(r, "step", terms->step);
+}
+
+void command_take_apply(struct control *c, struct turn *t, const struct incoming *in,
+                        const struct apply *request, const struct command_terms *terms)
+{
+    struct draft r;
+
+    draft_begin(&r, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack, request->specs_n);
+    set_terms(&r, terms, &request->cause);
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service *s = catalog_named(&c->context.catalog, request->specs[k].name);
+        struct ulid id = s ? s->id : draft_derive(&r.id, DERIVED_SERVICE, k);
+
+        draft_service(&r, &id);
+        draft_arg(&r, "service", request->specs[k].name);
+    }
+    if (draft_is_open(&r))
+        carry_out_apply(&r, request);
+    draft_deinit(&r);
 }
 
 void command_apply(struct control *c, struct turn *t, const struct incoming *in)
@@ -108,94 +165,15 @@ void command_apply(struct control *c, struct turn *t, const struct incoming *in)
     struct arena mem = {0};
     struct apply request;
     struct wire_error err;
-    struct vet_error why = {0};
-    struct draft r;
 
-    if (apply_decode(&request, in->payload, &mem, &err)) {
-        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-        arena_deinit(&mem);
-        return;
-    }
-    draft_begin(&r, c, t, in, &request.id, COMMAND_KIND_APPLY, &request.ack, request.specs_n);
-    for (uint32_t k = 0; k < request.specs_n; k++) {
-        const struct service *s = catalog_find(&c->context.catalog, request.specs[k].name);
-        struct ulid id = s ? s->id : draft_derive(&r.id, DERIVED_SERVICE, k);
-
-        draft_service(&r, &id);
-        draft_arg(&r, "service", request.specs[k].name);
-    }
-    if (can_write(&c->context, t, in) && !draft_answer_known(&r)) {
-        if (any_elsewhere(&r, &request)) {
-            r.services_n = 0;
-            draft_reject(&r, /* service= */ (struct bytes){0});
-        } else if (vet_apply(&c->context.catalog, &request, r.services, &why) &&
-                   vet_secrets(t->state, &request, &why)) {
-            apply_all(&r, &request);
-            draft_accept(&r);
-        } else {
-            if (why.service.len)
-                buf_printf(&r.text, BYTES_FMT ": ", BYTES_ARG(why.service));
-            buf_append(&r.text, why.text.data, why.text.len);
-            r.services_n = 0; /* those it would have made are not there */
-            draft_reject(&r, why.service);
-        }
-    }
-    buf_deinit(&why.text);
-    draft_deinit(&r);
+    if (apply_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else
+        command_take_apply(c, t, in, &request, &(struct command_terms){0});
     arena_deinit(&mem);
 }
 
 /* -- change -- */
-
-static uint64_t next_stamp(const struct draft *r, const struct service *s)
-{
-    uint64_t stamp = 0;
-
-    for (unsigned k = 0; k < 8; k++)
-        stamp = stamp << 8 | r->id.b[k];
-    return stamp > s->row.restart_stamp ? stamp : s->row.restart_stamp + 1;
-}
-
-static void set_desired(struct draft *r, const struct ulid *id, enum desired desired)
-{
-    const struct service *s = catalog_get(&r->control->context.catalog, id);
-    struct service_row row = s->row;
-
-    row.name = arena_bytes(&r->mem, s->row.name);
-    row.spec = service_applied(s);
-    if (desired == DESIRED_RUNNING && row.desired != DESIRED_RUNNING)
-        row.restart_stamp = next_stamp(r, s);
-    row.desired = desired;
-    draft_put_service(r, id, &row);
-}
-
-/* Stops or removes a service, and with cascade those that need it. False: they are in the way. */
-static bool end_service(struct draft *r, const struct service *s, const struct change *request)
-{
-    const struct catalog *c = &r->control->context.catalog;
-    bool remove = request->kind == COMMAND_KIND_RM;
-    enum desired desired = remove ? DESIRED_REMOVED : DESIRED_STOPPED;
-    struct graph_ids users = vet_users(c, s, remove, &r->mem);
-    struct ulid id = s->id;
-
-    if (users.count && !request->cascade) {
-        buf_str(&r->text, "needed by");
-        for (size_t k = 0; k < users.count; k++)
-            buf_printf(&r->text, "%s " BYTES_FMT, k ? "," : "",
-                       BYTES_ARG(catalog_get(c, &users.ids[k])->row.name));
-        buf_str(&r->text, ": end these first, or all of them with --cascade");
-        return false;
-    }
-    for (size_t k = 0; k < users.count; k++) {
-        say(r, remove ? "removes" : "stops", catalog_get(c, &users.ids[k])->row.name);
-        if (r->services_n + 1 < COMMAND_ROW_SERVICES_MAX_ITEMS)
-            draft_service(r, &users.ids[k]);
-        set_desired(r, &users.ids[k], desired);
-    }
-    say(r, remove ? "removes" : "stops", request->service);
-    set_desired(r, &id, desired);
-    return true;
-}
 
 /* NULL: its count is what it was told to be. */
 static const struct scale_spec *scaled_by(const struct draft *r, const struct service *s)
@@ -248,9 +226,9 @@ static bool restart(struct draft *r, const struct service *s, const struct chang
     row.name = request->service;
     row.spec = service_applied(s);
     row.served = revise_served(r, s);
-    row.restart_stamp = next_stamp(r, s);
+    row.restart_stamp = desire_stamp(r, s);
     draft_put_service(r, &id, &row);
-    say(r, "restarts", request->service);
+    draft_say(r, "restarts", request->service);
     return true;
 }
 
@@ -259,7 +237,7 @@ static bool start(struct draft *r, const struct service *s, const struct change 
     const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
     struct ulid id = s->id;
 
-    say(r, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts", request->service);
+    draft_say(r, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts", request->service);
     for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
         const struct service *need = catalog_find(&r->control->context.catalog, spec->needs[k]);
 
@@ -267,13 +245,20 @@ static bool start(struct draft *r, const struct service *s, const struct change 
             buf_printf(&r->text, "; it waits for " BYTES_FMT ", which is not to run",
                        BYTES_ARG(spec->needs[k]));
     }
-    set_desired(r, &id, DESIRED_RUNNING);
+    desire_set(r, &id, DESIRED_RUNNING);
     return true;
 }
 
 static bool change_service(struct draft *r, const struct service *s, const struct change *request)
 {
-    if (s->row.desired == DESIRED_REMOVED) {
+    bool insists = request->kind == COMMAND_KIND_RM && (request->force || request->purge);
+
+    if (!bytes_equal(s->row.name, request->service)) {
+        buf_printf(&r->text, BYTES_FMT " is called " BYTES_FMT " now: use that name",
+                   BYTES_ARG(request->service), BYTES_ARG(s->row.name));
+        return false;
+    }
+    if (s->row.desired == DESIRED_REMOVED && !insists) {
         buf_str(&r->text, "it is being removed");
         return false;
     }
@@ -286,13 +271,18 @@ static bool change_service(struct draft *r, const struct service *s, const struc
         return scale(r, s, request);
     case COMMAND_KIND_STOP:
     case COMMAND_KIND_RM:
-        return end_service(r, s, request);
+        return desire_end(r, s, request);
     case COMMAND_KIND_START:
         return start(r, s, request);
     case COMMAND_KIND_RESTART:
         return restart(r, s, request);
     case COMMAND_KIND_ROLLBACK:
         return revise_back(r, s);
+    case COMMAND_KIND_RENAME:
+        if (!rename_vet(r, s, request->name))
+            return false;
+        rename_service(r, s, request->name);
+        return true;
     case COMMAND_KIND_RESIZE:
         return resize(r, s, request);
     default:
@@ -332,7 +322,32 @@ static void stop_all(struct draft *r, const struct change *request)
             continue;
         if (r->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
             draft_service(r, &id);
-        set_desired(r, &id, DESIRED_STOPPED);
+        desire_set(r, &id, DESIRED_STOPPED);
+    }
+}
+
+/* False: it is about one service. */
+static bool carry_out_other(struct draft *r, const struct change *request)
+{
+    switch (request->kind) {
+    case COMMAND_KIND_STOP_ALL:
+        stop_all(r, request);
+        draft_accept(r);
+        return true;
+    case COMMAND_KIND_UNDO:
+        if (ulid_is_zero(&request->command))
+            undo(r, request->conflict);
+        else
+            revert(r, &request->command, request->force);
+        return true;
+    case COMMAND_KIND_COLLECT:
+        stale_collect(r);
+        return true;
+    case COMMAND_KIND_MIGRATE:
+        rename_migrate(r);
+        return true;
+    default:
+        return stay_carry_out(r, request);
     }
 }
 
@@ -340,17 +355,12 @@ static void carry_out(struct draft *r, const struct change *request)
 {
     const struct service *s = catalog_find(&r->control->context.catalog, request->service);
 
-    if (request->kind == COMMAND_KIND_STOP_ALL) {
-        stop_all(r, request);
+    if (carry_out_other(r, request))
+        return;
+    if (!s && request->kind == COMMAND_KIND_RM && desire_end_remains(r, request)) {
         draft_accept(r);
         return;
     }
-    if (request->kind == COMMAND_KIND_UNDO) {
-        undo(r, request->conflict);
-        return;
-    }
-    if (stay_carry_out(r, request))
-        return;
     if (!s) {
         turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
                   BYTES_ARG(request->service));
@@ -363,43 +373,77 @@ static void carry_out(struct draft *r, const struct change *request)
         draft_reject(r, request->service);
 }
 
+static void note_id(struct draft *r, const char *name, const struct ulid *id)
+{
+    draft_arg(r, name, arena_bytes(&r->mem, bytes_str(ulid_text(id).s)));
+}
+
+static void note_args(struct draft *r, const struct change *request)
+{
+    if (request->service.len)
+        draft_arg(r, "service", request->service);
+    if (request->kind == COMMAND_KIND_SCALE)
+        draft_arg(r, "count", bytes_str(arena_printf(&r->mem, "%u", request->count)));
+    if (request->kind == COMMAND_KIND_UNDO && ulid_is_zero(&request->command))
+        draft_arg(r, "conflict", undo_id(&r->mem, request->conflict));
+    if (!ulid_is_zero(&request->command))
+        note_id(r, "command", &request->command);
+    if (request->name.len)
+        draft_arg(r, "name", request->name);
+    if (request->slot.len)
+        draft_arg(r, "slot", request->slot);
+    if (request->node.len)
+        draft_arg(r, "node", request->node);
+    if (request->empty)
+        draft_arg(r, "empty", bytes_str("true"));
+    if (request->kind == COMMAND_KIND_DROP_DATA)
+        note_id(r, "data", &request->data);
+    if (request->cascade)
+        draft_arg(r, "cascade", bytes_str("true"));
+    if (request->force)
+        draft_arg(r, "force", bytes_str("true"));
+    if (request->purge)
+        draft_arg(r, "purge", bytes_str("true"));
+}
+
+/* What it is recorded as: members of earlier versions have to be able to read that. */
+static enum command_kind recorded_kind(enum command_kind kind, uint32_t feature)
+{
+    bool is_apply = kind == COMMAND_KIND_RESIZE || kind == COMMAND_KIND_MIGRATE ||
+                    (kind == COMMAND_KIND_ROLLBACK && feature < FEATURE_VERSIONS);
+
+    return is_apply ? COMMAND_KIND_APPLY : kind;
+}
+
+void command_take_change(struct control *c, struct turn *t, const struct incoming *in,
+                         const struct change *request, const struct command_terms *terms)
+{
+    uint32_t feature = members_feature(c->context.catalog.members);
+    enum command_kind kind = recorded_kind(request->kind, feature);
+    struct draft r;
+
+    if (kind >= COMMAND_KIND_RENAME && feature < FEATURE_BATCHES) {
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "some hosts are of an earlier version: upgrade them first");
+        return;
+    }
+    draft_begin(&r, c, t, in, &request->id, kind, &request->ack, COMMAND_ROW_SERVICES_MAX_ITEMS);
+    set_terms(&r, terms, &request->cause);
+    note_args(&r, request);
+    if (draft_is_open(&r))
+        carry_out(&r, request);
+    draft_deinit(&r);
+}
+
 void command_change(struct control *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct change request;
     struct wire_error err;
-    struct draft r;
 
-    if (change_decode(&request, in->payload, &mem, &err)) {
-        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-        arena_deinit(&mem);
-        return;
-    }
-    draft_begin(&r, c, t, in, &request.id, request.kind, &request.ack,
-                COMMAND_ROW_SERVICES_MAX_ITEMS);
-    if (request.service.len)
-        draft_arg(&r, "service", request.service);
-    if (request.kind == COMMAND_KIND_SCALE)
-        draft_arg(&r, "count", bytes_str(arena_printf(&r.mem, "%u", request.count)));
-    if (request.kind == COMMAND_KIND_UNDO)
-        draft_arg(&r, "conflict", undo_id(&r.mem, request.conflict));
-    if (request.slot.len)
-        draft_arg(&r, "slot", request.slot);
-    if (request.node.len)
-        draft_arg(&r, "node", request.node);
-    if (request.empty)
-        draft_arg(&r, "empty", bytes_str("true"));
-    if (request.kind == COMMAND_KIND_DROP_DATA)
-        draft_arg(&r, "data", bytes_str(arena_printf(&r.mem, "%s", ulid_text(&request.data).s)));
-    if (request.cascade)
-        draft_arg(&r, "cascade", bytes_str("true"));
-    if (request.kind == COMMAND_KIND_ROLLBACK &&
-        members_feature(c->context.catalog.members) < FEATURE_VERSIONS)
-        r.kind = COMMAND_KIND_APPLY; /* which it is, too, for members that do not know the word */
-    if (request.kind == COMMAND_KIND_RESIZE)
-        r.kind = COMMAND_KIND_APPLY; /* likewise */
-    if (can_write(&c->context, t, in) && !draft_answer_known(&r))
-        carry_out(&r, &request);
-    draft_deinit(&r);
+    if (change_decode(&request, in->payload, &mem, &err))
+        reply_bad(t, in, &err);
+    else
+        command_take_change(c, t, in, &request, &(struct command_terms){0});
     arena_deinit(&mem);
 }

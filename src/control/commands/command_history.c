@@ -1,7 +1,10 @@
 #include "control/commands/command_history.h"
 
 #include "control/catalog/service_status.h"
+#include "control/commands/batches.h"
+#include "control/commands/draft.h"
 #include "control/common/reply.h"
+#include "wire/text.h"
 
 #include <string.h>
 
@@ -81,6 +84,8 @@ static bool read_command(const struct context *c, const struct state *state, con
         .kind = command.kind,
         .author = command.author,
         .cause = command.cause,
+        .depends = command.depends,
+        .depends_n = command.depends_n,
         .args = command.args,
         .args_n = command.args_n,
         .at_ms = command.at_ms,
@@ -89,6 +94,99 @@ static bool read_command(const struct context *c, const struct state *state, con
     read_history(c, state, ret, mem);
     return true;
 }
+
+bool command_read(const struct state *state, const struct ulid *id, struct command_row *ret,
+                  struct arena *mem)
+{
+    struct wire_error err;
+    struct row row;
+
+    return state_look(state, TABLE_ID_COMMAND, ulid_bytes(id), &row) &&
+           !command_row_decode(ret, row.value, mem, &err);
+}
+
+bool command_look(const struct context *c, const struct state *state, const struct ulid *id,
+                  struct command_info *ret, struct arena *mem)
+{
+    struct row row;
+
+    return state_look(state, TABLE_ID_COMMAND, ulid_bytes(id), &row) &&
+           read_command(c, state, &row, ret, mem);
+}
+
+struct bytes command_last_word(const struct command_info *info)
+{
+    for (uint32_t k = info->history_n; k-- > 0;) {
+        if (info->history[k].state == info->state)
+            return info->history[k].why;
+    }
+    return (struct bytes){0};
+}
+
+/* ---- the steps of a batch ---- */
+
+/* One that has not begun is known by its batch only. */
+static void describe_waiting(const struct submit_batch *batch, uint32_t k, struct command_part *ret,
+                             struct arena *mem)
+{
+    const struct batch_step *step = &batch->steps[k];
+    struct buf text = {0};
+
+    buf_printf(&text, "%s waits for", batch_step_name(batch, k, mem));
+    for (uint32_t j = 0; j < step->after_n; j++)
+        buf_printf(&text, "%s " BYTES_FMT, j ? "," : "", BYTES_ARG(step->after[j]));
+    for (uint32_t j = 0; j < step->depends_n; j++)
+        buf_printf(&text, "%s %s", j || step->after_n ? "," : "", ulid_text(&step->depends[j]).s);
+    buf_str(&text, step->after_n || step->depends_n ? "" : " the executor");
+    ret->name = step->name;
+    ret->why = wire_text_make(mem, buf_bytes(&text), COMMAND_PART_WHY_MAX);
+    buf_deinit(&text);
+}
+
+static void describe_begun(const struct command_info *step, struct command_part *ret,
+                           struct arena *mem)
+{
+    struct bytes why = command_last_word(step);
+
+    ret->state = step->state == COMMAND_STATE_ACCEPTED ? COMMAND_STATE_RUNNING : step->state;
+    for (uint32_t k = 0; k < step->history_n && step->state == COMMAND_STATE_DONE; k++) {
+        if (step->history[k].state == COMMAND_STATE_ACCEPTED) /* that says what was done */
+            why = step->history[k].why;
+    }
+    ret->why = arena_bytes(mem, why);
+    if (step->args_n && bytes_equal_str(step->args[0].key, "step"))
+        ret->name = wire_text_make(mem, step->args[0].value, COMMAND_PART_NAME_MAX);
+}
+
+static void read_steps(const struct context *c, const struct state *state,
+                       struct command_info *info, struct arena *mem)
+{
+    struct arena scratch = {0};
+    struct command_row command;
+    struct batch_row row;
+    bool open = batch_read(state, &info->id, &row, mem);
+
+    if (!command_read(state, &info->id, &command, mem) ||
+        command.steps > COMMAND_INFO_STEPS_MAX_ITEMS)
+        return;
+    struct command_part *parts = arena_array(mem, command.steps, sizeof(*parts));
+
+    for (uint32_t k = 0; k < command.steps; k++) {
+        struct command_info step;
+
+        parts[k].id = draft_derive(&info->id, DERIVED_STEP, k);
+        if (command_look(c, state, &parts[k].id, &step, &scratch))
+            describe_begun(&step, &parts[k], mem);
+        else if (open && k < row.batch.steps_n)
+            describe_waiting(&row.batch, k, &parts[k], mem);
+        arena_reset(&scratch);
+    }
+    info->steps = parts;
+    info->steps_n = command.steps;
+    arena_deinit(&scratch);
+}
+
+/* ---- asked for ---- */
 
 /* The newest first: ids begin with the time, so they are at the end of the table. */
 static void read_newest(const struct context *c, const struct state *state, uint32_t limit,
@@ -120,12 +218,12 @@ static void read_newest(const struct context *c, const struct state *state, uint
 static void read_one(const struct context *c, const struct state *state, const struct ulid *id,
                      struct commands *answer, struct arena *mem)
 {
-    const struct row *row = state_get(state, TABLE_ID_COMMAND, ulid_bytes(id));
     struct command_info *info = arena_alloc(mem, sizeof(*info));
 
     answer->commands = info;
-    if (row && read_command(c, state, row, info, mem))
-        answer->commands_n = 1;
+    answer->commands_n = command_look(c, state, id, info, mem);
+    if (answer->commands_n && info->kind == COMMAND_KIND_BATCH)
+        read_steps(c, state, info, mem);
 }
 
 void answer_commands(struct context *c, struct turn *t, const struct incoming *in)

@@ -42,6 +42,7 @@ void draft_begin(struct draft *r, struct control *c, struct turn *t, const struc
 
 void draft_deinit(struct draft *r)
 {
+    altered_deinit(&r->altered);
     arena_deinit(&r->mem);
     buf_deinit(&r->text);
 }
@@ -56,6 +57,11 @@ void draft_arg(struct draft *r, const char *name, struct bytes value)
 void draft_service(struct draft *r, const struct ulid *id)
 {
     r->services[r->services_n++] = *id;
+}
+
+void draft_say(struct draft *r, const char *what, struct bytes name)
+{
+    buf_printf(&r->text, "%s%s " BYTES_FMT, r->text.len ? ", " : "", what, BYTES_ARG(name));
 }
 
 /* What a later version has in the row that is there, and this one cannot read, stays. */
@@ -75,6 +81,7 @@ void draft_put_service(struct draft *r, const struct ulid *id, const struct serv
     struct buf value = {0};
 
     copy.command = r->id;
+    altered_service(&r->altered, &r->control->context.catalog, id, row);
     service_row_encode(&value, &copy);
     put(r, TABLE_ID_SERVICE, ulid_bytes(id), &value);
 }
@@ -84,6 +91,7 @@ void draft_put_count(struct draft *r, const struct ulid *id, uint32_t count, boo
     struct count_row row = {.count = count, .every_host = every_host, .command = r->id};
     struct buf value = {0};
 
+    altered_count(&r->altered, catalog_get(&r->control->context.catalog, id), count, every_host);
     count_row_encode(&value, &row);
     put(r, TABLE_ID_COUNT, ulid_bytes(id), &value);
 }
@@ -118,12 +126,14 @@ static bool is_left_over(struct draft *r, struct bytes name)
             hlc_wall_us(held->version.minor) + NAME_WAITS < r->turn->wall_us);
 }
 
-void draft_put_name(struct draft *r, struct bytes name, const struct ulid *id)
+void draft_put_name(struct draft *r, struct bytes name, const struct ulid *id, bool renamed)
 {
-    struct name_row row = {.service = *id};
+    const struct service *owner = catalog_find(&r->control->context.catalog, name);
+    bool is_former = owner && !ulid_equal(&owner->id, id) && !bytes_equal(owner->row.name, name);
+    struct name_row row = {.service = *id, .renamed = renamed};
     struct buf value = {0};
 
-    if (is_left_over(r, name))
+    if (is_former || is_left_over(r, name))
         (void)context_delete(&r->control->context, r->turn, TABLE_ID_NAME, name, /* major= */ 0);
 
     name_row_encode(&value, &row);
@@ -161,6 +171,13 @@ static void write_command(struct draft *r)
         .services = r->services,
         .services_n = r->services_n,
         .at_ms = r->turn->wall_us / KITH_MS,
+        .cause = r->terms.cause,
+        .depends = r->terms.depends,
+        .depends_n = r->terms.depends_n,
+        .altered = r->altered.items,
+        .altered_n = r->altered.count,
+        .lasting = bytes_str(r->altered.lasting ? r->altered.lasting : ""),
+        .steps = r->steps,
     };
     struct buf value = {0};
 
@@ -190,6 +207,7 @@ static void gather_rows(const struct draft *r, struct confirm_rows *rows)
         memcpy(key + 32, (uint8_t[4]){0, 0, 0, number}, 4);
         confirm_row(rows, t, TABLE_ID_COMMAND_EVENT, bytes_of(key, sizeof(key)));
     }
+    confirm_row(rows, t, TABLE_ID_BATCH, ulid_bytes(&r->id));
     confirm_row(rows, t, TABLE_ID_CLUSTER, bytes_str("halt"));
     for (uint32_t k = 0; k < r->services_n; k++) {
         const struct service *s = catalog_get(&r->control->context.catalog, &r->services[k]);
@@ -264,7 +282,8 @@ void draft_accept(struct draft *r)
     write_command(r);
     draft_event(&r->control->context, r->turn, &r->id, 1, COMMAND_STATE_ACCEPTED,
                 buf_bytes(&r->text));
-    watch_add(&r->control->watch, &watched);
+    if (r->kind != COMMAND_KIND_BATCH) /* its executor says when it is over */
+        watch_add(&r->control->watch, &watched);
     r->control->context.dirty = true;
     journal_add(r->turn->journal, r->turn->wall_us / KITH_MS, "command",
                 bytes_str(command_kind_name(r->kind)), BYTES_FMT ": " BYTES_FMT,
@@ -300,7 +319,8 @@ bool draft_verdict(const struct state *state, const struct ulid *id, struct aren
     return false;
 }
 
-bool draft_answer_known(struct draft *r)
+/* True: a command of this id is here, and has been answered. */
+static bool answer_known(struct draft *r)
 {
     struct state *state = r->turn->state;
     const struct row *row = state_get(state, TABLE_ID_COMMAND, ulid_bytes(&r->id));
@@ -325,4 +345,33 @@ bool draft_answer_known(struct draft *r)
     else
         answer(r, verdict.why);
     return true;
+}
+
+/* A peer that cannot write shared rows says so, and the client asks another. */
+static bool can_write(struct context *c, struct turn *t, const struct incoming *in)
+{
+    if (c->halting)
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "the cluster is stopping");
+    else if (c->leaving)
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host is leaving: ask another");
+    else if (ulid_is_zero(&t->post->cluster))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
+    else if (state_clock_ahead(t->state))
+        turn_fail(t, in, FAIL_CODE_NOT_READY,
+                  "this host's clock is ahead of most others': set it, or ask another host");
+    else
+        return true;
+    return false;
+}
+
+bool draft_is_open(struct draft *r)
+{
+    if (!can_write(&r->control->context, r->turn, r->in) || answer_known(r))
+        return false;
+    if (r->terms.passed == COMMAND_STATE_PROPOSED)
+        return true;
+    r->services_n = 0;
+    write_command(r);
+    draft_event(&r->control->context, r->turn, &r->id, 1, r->terms.passed, r->terms.why);
+    return false;
 }

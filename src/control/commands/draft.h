@@ -4,13 +4,14 @@
  * A command while it is carried out: what is recorded of it, and the rows it writes. All of it goes
  * into the batch of the step, after everything was checked.
  */
+#include "control/commands/altered.h"
 #include "control/commands/command.h"
 
 struct context;
 struct control;
 
 /* What a thing is that a command creates, so that its id is the same wherever the command arrives. */
-enum derived { DERIVED_SERVICE = 1, DERIVED_SPEC = 2 };
+enum derived { DERIVED_SERVICE = 1, DERIVED_SPEC = 2, DERIVED_STEP = 3, DERIVED_UNDO = 4 };
 struct ulid draft_derive(const struct ulid *command, enum derived what, uint32_t index);
 
 struct draft {
@@ -20,6 +21,9 @@ struct draft {
     struct ulid id;
     enum command_kind kind;
     struct ack ack;
+    struct command_terms terms;
+    struct altered altered;
+    uint32_t steps; /* of a batch */
     struct pair args[COMMAND_ROW_ARGS_MAX_ITEMS];
     uint32_t args_n;
     struct ulid *services; /* in mem */
@@ -35,18 +39,22 @@ void draft_begin(struct draft *r, struct control *c, struct turn *t, const struc
 void draft_deinit(struct draft *r);
 void draft_arg(struct draft *r, const char *name, struct bytes value);
 void draft_service(struct draft *r, const struct ulid *id);
+/* Adds to the text: "created web". */
+void draft_say(struct draft *r, const char *what, struct bytes name);
 /* The service's row as it is but for what `change` says. */
 void draft_put_service(struct draft *r, const struct ulid *id, const struct service_row *row);
 void draft_put_count(struct draft *r, const struct ulid *id, uint32_t count, bool every_host);
 void draft_put_spec(struct draft *r, const struct ulid *id, const struct ulid *spec_id,
                     const struct service_spec *spec);
-void draft_put_name(struct draft *r, struct bytes name, const struct ulid *id);
+/* A former name of another service is taken from it: see rename_is_free(). */
+void draft_put_name(struct draft *r, struct bytes name, const struct ulid *id, bool renamed);
 
 /* What was said to a command, by whichever peer took it; text in mem. False: nothing is known of it. */
 bool draft_verdict(const struct state *state, const struct ulid *id, struct arena *mem,
                    struct command_event_row *ret);
-/* True: a command of this id is here, and has been answered. */
-bool draft_answer_known(struct draft *r);
+/* False: it is not to be carried out, and has been answered. This peer cannot write now, a command of this id is here
+ * already, or its terms say that it is passed over. */
+bool draft_is_open(struct draft *r);
 /* Another cluster runs it, and has it changed (catalog/realm_rows.h), which r->text says then. */
 bool draft_elsewhere(struct draft *r, struct bytes service);
 /* Writes the command and its history, answers when that is stored. */

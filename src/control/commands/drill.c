@@ -1,9 +1,9 @@
 #include "control/commands/drill.h"
 
-#include "base/variables.h"
 #include "control/bridges/drills.h"
 #include "control/bridges/realms.h"
 #include "control/catalog/patterns.h"
+#include "control/commands/reword.h"
 #include "control/control_internal.h"
 #include "wire/gen/bridge.h"
 
@@ -27,104 +27,28 @@ static bool is_in(const struct troupe *of, struct bytes service)
 
 /* ---- what is started ---- */
 
-/* ${endpoint.SERVICE} and ${mesh.SERVICE} speak of those that run beside. */
-static struct bytes reword(const struct troupe *of, struct bytes text)
+/* It speaks of those that run beside. */
+static struct bytes name_in_drill(const void *troupe, struct bytes name)
 {
-    struct variable v = {0};
-    struct buf out = {0};
-    size_t copied = 0;
+    const struct troupe *of = troupe;
 
-    while (variable_next(text, v.end, &v)) {
-        if (!v.closed || !is_in(of, v.arg) ||
-            !(bytes_equal_str(v.name, "endpoint") || bytes_equal_str(v.name, "mesh")))
-            continue;
-        size_t at = (size_t)(v.arg.data - text.data);
-
-        buf_append(&out, text.data + copied, at - copied);
-        buf_str(&out, REALM_DRILL_SERVICES);
-        copied = at;
-    }
-    if (!copied)
-        return text;
-    buf_append(&out, text.data + copied, text.len - copied);
-    struct bytes ret = arena_bytes(of->mem, buf_bytes(&out));
-
-    buf_deinit(&out);
-    return ret;
-}
-
-static void reword_all(const struct troupe *of, const struct bytes **list, uint32_t n)
-{
-    struct bytes *ret = arena_array(of->mem, n, sizeof(*ret));
-
-    for (uint32_t i = 0; i < n; i++)
-        ret[i] = reword(of, (*list)[i]);
-    *list = ret;
-}
-
-static void rename_all(const struct troupe *of, const struct bytes **list, uint32_t n)
-{
-    struct bytes *ret = arena_array(of->mem, n, sizeof(*ret));
-
-    for (uint32_t i = 0; i < n; i++)
-        ret[i] = is_in(of, (*list)[i]) ? NAME((*list)[i], of->mem) : (*list)[i];
-    *list = ret;
-}
-
-static void write_env(const struct troupe *of, struct service_spec *spec)
-{
-    struct pair *env = arena_array(of->mem, spec->env_n + 1, sizeof(*env));
-
-    for (uint32_t i = 0; i < spec->env_n; i++)
-        env[i] = (struct pair){spec->env[i].key, reword(of, spec->env[i].value)};
-    if (spec->env_n < SERVICE_SPEC_ENV_MAX_ITEMS)
-        env[spec->env_n++] = (struct pair){bytes_str("KITH_DRILL"), bytes_str("1")};
-    spec->env = env;
-}
-
-static void write_files(const struct troupe *of, struct service_spec *spec)
-{
-    struct file_spec *files = arena_array(of->mem, spec->files_n, sizeof(*files));
-
-    for (uint32_t i = 0; i < spec->files_n; i++) {
-        files[i] = spec->files[i];
-        files[i].text = reword(of, files[i].text);
-        reword_all(of, &files[i].command.argv, files[i].command.argv_n);
-    }
-    spec->files = files;
-}
-
-static const struct check_spec *write_check(const struct troupe *of, const struct check_spec *from)
-{
-    if (!from)
-        return NULL;
-    struct check_spec *check = arena_alloc(of->mem, sizeof(*check));
-
-    *check = *from;
-    reword_all(of, &check->argv, check->argv_n);
-    return check;
+    return is_in(of, name) ? NAME(name, of->mem) : name;
 }
 
 static struct service_spec write_spec(const struct troupe *of, const struct service_spec *from,
                                       uint32_t count)
 {
-    struct service_spec spec = *from;
+    struct rewording how = {.name_of = name_in_drill, .arg = of, .mem = of->mem};
+    struct service_spec spec = reword_spec(&how, from);
+    struct pair *env = arena_array(of->mem, spec.env_n + 1, sizeof(*env));
 
+    for (uint32_t i = 0; i < spec.env_n; i++)
+        env[i] = spec.env[i];
+    if (spec.env_n < SERVICE_SPEC_ENV_MAX_ITEMS)
+        env[spec.env_n++] = (struct pair){bytes_str("KITH_DRILL"), bytes_str("1")};
+    spec.env = env;
     spec.name = NAME(from->name, of->mem);
     spec.count = count;
-    rename_all(of, &spec.needs, spec.needs_n);
-    rename_all(of, &spec.wants, spec.wants_n);
-    rename_all(of, &spec.mesh.allow, spec.mesh.allow_n);
-    if (is_in(of, spec.mesh.fallback))
-        spec.mesh.fallback = NAME(spec.mesh.fallback, of->mem);
-    reword_all(of, &spec.argv, spec.argv_n);
-    reword_all(of, &spec.check.argv, spec.check.argv_n);
-    spec.startup = write_check(of, spec.startup);
-    spec.liveness = write_check(of, spec.liveness);
-    reword_all(of, &spec.before_start.argv, spec.before_start.argv_n);
-    reword_all(of, &spec.before_stop.argv, spec.before_stop.argv_n);
-    write_env(of, &spec);
-    write_files(of, &spec);
     spec.mesh.host = spec.mesh.path = (struct bytes){0};
     spec.abroad = (struct abroad_spec){0};
     return spec;

@@ -90,6 +90,7 @@ static void write(struct draft *r, const struct mover *m, struct placement_row *
 
     row->reasons = &reason;
     row->reasons_n = 1;
+    row->cause = r->id;
     if (place_write(&r->control->context, r->turn, m->service, &m->slot, row))
         draft_accept(r);
     else

@@ -4,6 +4,7 @@
 #include "control/catalog/versions.h"
 #include "control/commands/resize.h"
 #include "control/control_internal.h"
+#include "control/placement/hold.h"
 
 bool revise_same(const struct service_spec *a, const struct service_spec *b)
 {
@@ -32,19 +33,33 @@ void revise(struct draft *r, const struct service *s, const struct service_spec 
     struct service_row row = s->row;
     struct ulid id = s->id;
 
-    row.name = spec->name; /* the held one goes when the row is written */
+    row.name = arena_bytes(&r->mem, s->row.name); /* the held one goes when the row is written */
     row.spec = *spec_id;
     row.served = revise_served(r, s);
     draft_put_spec(r, &id, spec_id, spec);
     draft_put_service(r, &id, &row);
 }
 
-/* But for what its instances are given, where that follows their use. */
-static bool says_the_same(const struct service_spec *is, const struct service_spec *spec)
+struct service_spec revise_kept(struct draft *r, const struct service *s,
+                                const struct service_spec *spec)
 {
-    struct service_spec sized = resize_kept(is, spec);
+    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
+    struct service_spec ret = is ? resize_kept(is, spec) : *spec;
+    bool has_data = is && (is->folder.len || hold_counts(is));
 
-    return revise_same(is, &sized);
+    ret.name = arena_bytes(&r->mem, s->row.name);
+    ret.folder = has_data && !bytes_equal(spec_folder(is), ret.name)
+                     ? arena_bytes(&r->mem, spec_folder(is))
+                     : (struct bytes){0};
+    return ret;
+}
+
+bool revise_says_the_same(struct draft *r, const struct service *s, const struct service_spec *spec)
+{
+    struct service_spec is = revise_kept(r, s, service_spec(&r->control->context.catalog, s));
+    struct service_spec other = revise_kept(r, s, spec);
+
+    return revise_same(&is, &other);
 }
 
 /* The newest one before the present one that says something else; *ret_id is its own. NULL: none. In r->mem. */
@@ -58,7 +73,7 @@ static const struct service_spec *former(struct draft *r, const struct service *
     while (is && version_before(state, &s->id, &at, &before)) {
         const struct service_spec *spec = version_spec(state, &s->id, &before, &r->mem);
 
-        if (spec && !says_the_same(is, spec)) {
+        if (spec && !revise_says_the_same(r, s, spec)) {
             *ret_id = before;
             return spec;
         }
@@ -104,7 +119,7 @@ bool revise_back(struct draft *r, const struct service *s)
     }
     buf_printf(&r->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
     version_tell(&r->text, r->turn->state, &s->id, &before);
-    struct service_spec sized = resize_kept(service_spec(&r->control->context.catalog, s), spec);
+    struct service_spec sized = revise_kept(r, s, spec);
 
     revise(r, s, &sized, &spec_id);
     return true;

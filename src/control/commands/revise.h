@@ -7,6 +7,13 @@
 #include "control/commands/draft.h"
 
 bool revise_same(const struct service_spec *a, const struct service_spec *b);
+/* What is put into effect in place of `spec`: the service keeps its present name, the folder of its data, and the size
+ * that was decided by its use (resize.h). Lists are shared. */
+struct service_spec revise_kept(struct draft *r, const struct service *s,
+                                const struct service_spec *spec);
+/* But for these, `spec` says what the service runs, whose specification has to be there. */
+bool revise_says_the_same(struct draft *r, const struct service *s,
+                          const struct service_spec *spec);
 /* Slots that are well now, or were before a change that still goes on, and one more: for service_row. */
 uint32_t revise_served(const struct draft *r, const struct service *s);
 void revise(struct draft *r, const struct service *s, const struct service_spec *spec,

@@ -1,5 +1,7 @@
 #include "control/commands/stay.h"
 
+#include "base/mem.h"
+#include "control/catalog/references.h"
 #include "control/commands/moving.h"
 #include "control/control_internal.h"
 #include "control/host/folders.h"
@@ -42,9 +44,9 @@ static void put(struct draft *r, const char *prefix, const struct ulid *id, kith
 
 /* ---- data ---- */
 
-static const struct row *find_data(const struct turn *t, struct bytes service,
-                                   const struct ulid *lineage, struct data_row *says,
-                                   struct ulid *ret_node, struct arena *mem)
+static const struct row *find_data(const struct catalog *c, const struct turn *t,
+                                   struct bytes service, const struct ulid *lineage,
+                                   struct data_row *says, struct ulid *ret_node, struct arena *mem)
 {
     static const struct bytes all;
     struct wire_error err;
@@ -53,7 +55,7 @@ static const struct row *find_data(const struct turn *t, struct bytes service,
          row = state_next(t->state, row, all)) {
         if (row->key.len != 32 || memcmp(row->key.data + 16, lineage->b, 16) != 0 ||
             data_row_decode(says, arena_bytes(mem, row->value), mem, &err) != 0 ||
-            !bytes_equal(says->service, service))
+            !references_are_one(c, says->service, service))
             continue;
         memcpy(ret_node->b, row->key.data, 16);
         return row;
@@ -67,7 +69,7 @@ static void drop_data(struct draft *r, const struct change *request)
     struct data_row says;
     struct ulid node;
 
-    if (!find_data(r->turn, request->service, &request->data, &says, &node, &r->mem)) {
+    if (!find_data(c, r->turn, request->service, &request->data, &says, &node, &r->mem)) {
         turn_fail(
             r->turn, r->in, FAIL_CODE_NOT_FOUND,
             "no host has data %s of " BYTES_FMT ": `kith data " BYTES_FMT "` lists what there is",
@@ -87,7 +89,31 @@ static void drop_data(struct draft *r, const struct change *request)
     if (!node_lives(c, &node))
         buf_str(&r->text, " when it comes back");
     put(r, DROP, &request->data, STAY_DROP_KEEP);
+    r->altered.lasting = "it removed data";
     draft_accept(r);
+}
+
+uint32_t stay_drop_all(struct draft *r, struct bytes service)
+{
+    struct ulid *all = NULL;
+    struct row row = {0};
+    uint32_t n = 0;
+
+    /* The lineages first: this host's own rows go as they are dropped. */
+    while (state_walk(r->turn->state, TABLE_ID_DATA, &row)) {
+        struct data_row says;
+        struct wire_error err;
+
+        if (data_row_decode(&says, row.value, &r->mem, &err) ||
+            !references_are_one(&r->control->context.catalog, says.service, service))
+            continue;
+        all = mem_grow(all, n + 1, sizeof(*all));
+        memcpy(all[n++].b, row.key.data + sizeof(all->b), sizeof(all->b));
+    }
+    for (uint32_t k = 0; k < n; k++)
+        put(r, DROP, &all[k], STAY_DROP_KEEP);
+    mem_free(all);
+    return n;
 }
 
 void stay_drain(struct draft *r, const struct ulid *node, bool on)
@@ -95,6 +121,11 @@ void stay_drain(struct draft *r, const struct ulid *node, bool on)
     struct bytes key = key_of(&r->mem, DRAIN, node);
     struct row gone = {.table = TABLE_ID_CLUSTER, .key = key, .flags = ROW_TOMBSTONE};
 
+    if (drains_has(&r->control->context.drains, node) != on)
+        altered_add(&r->altered, &(struct alteration){.of = *node,
+                                                      .aspect = ASPECT_DRAINED,
+                                                      .from = {.number = !on},
+                                                      .to = {.number = on}});
     if (on)
         put(r, DRAIN, node, /* keep_us= */ 0);
     else if (!context_delete(&r->control->context, r->turn, TABLE_ID_CLUSTER, key, /* major= */ 0))

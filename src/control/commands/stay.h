@@ -19,6 +19,9 @@ struct control;
 /* Carries it out, or says why not. False: it is no such command. */
 bool stay_carry_out(struct draft *r, const struct change *request);
 
+/* Drops all data that hosts have of a service. Returns how many folders. */
+uint32_t stay_drop_all(struct draft *r, struct bytes service);
+
 /* Writes or deletes a host's row. */
 void stay_drain(struct draft *r, const struct ulid *node, bool on);
 

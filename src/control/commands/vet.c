@@ -4,6 +4,7 @@
 #include "base/relpath.h"
 #include "base/variables.h"
 #include "control/catalog/bus.h"
+#include "control/catalog/mentions.h"
 #include "control/catalog/schedule.h"
 #include "control/commands/vet_mesh.h"
 #include "control/placement/tags.h"
@@ -213,8 +214,7 @@ static bool vet_scale(const struct service_spec *spec, struct vet_error *err)
 static bool vet_spec(const struct service_spec *spec, struct vet_error *err)
 {
     if (!label_ok(spec->name))
-        return bad(err, spec->name,
-                   "a service's name has 1 to 63 lower case letters, digits and inner hyphens");
+        return bad(err, spec->name, VET_NAME_RULE);
     if (!spec->container.image.len && (!spec->argv_n || !spec->argv[0].len))
         return bad(err, spec->name, "it has nothing to run");
     if (!spec->every_host && spec->count > VET_COUNT_MAX)
@@ -249,19 +249,6 @@ static const struct ulid *find_id(const struct catalog *c, const struct apply *r
     }
     s = catalog_find(c, name);
     return s && s->row.desired != DESIRED_REMOVED ? &s->id : NULL;
-}
-
-static bool vet_needs(const struct catalog *c, const struct apply *request, const struct ulid *ids,
-                      const struct service_spec *spec, struct vet_error *err)
-{
-    for (uint32_t k = 0; k < spec->needs_n; k++) {
-        if (!find_id(c, request, ids, spec->needs[k]))
-            return bad(err, spec->name,
-                       "it needs " BYTES_FMT
-                       ", which is neither in this request nor in the cluster",
-                       BYTES_ARG(spec->needs[k]));
-    }
-    return true;
 }
 
 static bool in_request(const struct apply *request, const struct ulid *ids, const struct ulid *id)
@@ -319,12 +306,30 @@ static bool say_cycle(const struct catalog *c, const struct apply *request, cons
     return false;
 }
 
+/* Services that have waited for a name need the service that the request creates with it. */
+static void add_waiting(struct graph *g, const struct catalog *c, const struct apply *request,
+                        const struct ulid *ids)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        struct bytes name = request->specs[k].name;
+        const struct mention *m = catalog_find(c, name) ? NULL : mentions_first(c, name);
+
+        for (; m; m = mentions_next(m)) {
+            if (!in_request(request, ids, &m->service->id) &&
+                !bytes_equal(m->service->row.name, name))
+                (void)graph_set_edge(g, &m->service->id, &ids[k],
+                                     (struct graph_rank){.id = ids[k]});
+        }
+    }
+}
+
 static bool vet_cycles(const struct catalog *c, const struct apply *request, const struct ulid *ids,
                        struct vet_error *err)
 {
     struct graph *g = graph_without(c, request, ids);
     bool ok = true;
 
+    add_waiting(g, c, request, ids);
     for (uint32_t k = 0; ok && k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
 
@@ -332,7 +337,10 @@ static bool vet_cycles(const struct catalog *c, const struct apply *request, con
             const struct ulid *to = find_id(c, request, ids, spec->needs[j]);
             struct graph_rank last = {.major = UINT64_MAX, .minor = UINT64_MAX, .id = ids[k]};
 
-            if (graph_set_edge(g, &ids[k], to, last) == GRAPH_HELD)
+            if (to && ulid_equal(to, &ids[k]))
+                ok = bad(err, spec->name, "it needs itself, by its former name " BYTES_FMT,
+                         BYTES_ARG(spec->needs[j]));
+            else if (to && graph_set_edge(g, &ids[k], to, last) == GRAPH_HELD)
                 ok = say_cycle(c, request, ids, g, &ids[k], to, err);
         }
     }
@@ -398,7 +406,7 @@ bool vet_apply(const struct catalog *c, const struct apply *request, const struc
         return bad(err, (struct bytes){0}, "there is no service in it");
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
-        const struct service *s = catalog_find(c, spec->name);
+        const struct service *s = catalog_named(c, spec->name);
 
         for (uint32_t j = 0; j < k; j++) {
             if (bytes_equal(request->specs[j].name, spec->name))
@@ -411,7 +419,7 @@ bool vet_apply(const struct catalog *c, const struct apply *request, const struc
         if (unknown)
             return bad(err, spec->name,
                        "hosts with an earlier version of Kith %s: upgrade them first", unknown);
-        if (!vet_spec(spec, err) || !vet_needs(c, request, ids, spec, err))
+        if (!vet_spec(spec, err))
             return false;
         if (!vet_mesh(c, request, spec, &err->text)) {
             err->service = spec->name;
@@ -419,6 +427,20 @@ bool vet_apply(const struct catalog *c, const struct apply *request, const struc
         }
     }
     return vet_cycles(c, request, ids, err);
+}
+
+bool vet_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name)
+{
+    struct arena mem = {0};
+    struct graph_ids needed = graph_requirements(c->graph, &s->id, &mem);
+    bool closes = false;
+
+    for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
+        for (size_t k = 0; k < needed.count; k++)
+            closes = closes || ulid_equal(&needed.ids[k], &m->service->id);
+    }
+    arena_deinit(&mem);
+    return closes;
 }
 
 struct graph_ids vet_users(const struct catalog *c, const struct service *s, bool remove,

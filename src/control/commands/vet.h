@@ -10,6 +10,7 @@
 #include "wire/gen/client.h"
 
 #define VET_COUNT_MAX 10000u
+#define VET_NAME_RULE "a service's name has 1 to 63 lower case letters, digits and inner hyphens"
 
 /* What is wrong, for people; `service` is the one it is about. */
 struct vet_error {
@@ -20,6 +21,8 @@ struct vet_error {
 /* ids[i] is what specs[i] is in the registry, or will be. True: fine. */
 bool vet_apply(const struct catalog *c, const struct apply *request, const struct ulid *ids,
                struct vet_error *err);
+/* Something that the service needs waits for a service of this name, which it is to get. */
+bool vet_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name);
 /* The services that need this one and are to run (for rm: that are not removed), directly or not, those
  * that need most first; in mem. */
 struct graph_ids vet_users(const struct catalog *c, const struct service *s, bool remove,

@@ -2,11 +2,15 @@
 
 #include "base/mem.h"
 #include "control/catalog/progress.h"
+#include "control/commands/command_history.h"
 #include "control/commands/draft.h"
 #include "control/commands/moving.h"
 #include "control/common/context.h"
+#include "control/placement/coordinator.h"
 
 #include <string.h>
+
+#define TAKE_OVER_MS (INT64_C(24) * 3600 * 1000) /* older commands stay as they were left */
 
 void watch_deinit(struct watch *w)
 {
@@ -79,24 +83,115 @@ static bool went_back(const struct context *c, const struct watched *w)
     return false;
 }
 
+static enum command_state outcome(const struct context *c, const struct watched *w,
+                                  struct bytes *ret_why)
+{
+    if (went_back(c, w)) {
+        *ret_why = bytes_str("the new version did not get well: the one before runs");
+        return COMMAND_STATE_FAILED;
+    }
+    *ret_why = bytes_str("in effect, as seen here");
+    return is_done(c, w) ? COMMAND_STATE_DONE : COMMAND_STATE_RUNNING;
+}
+
+static struct watched watched_of(const struct ulid *id, const struct command_row *command)
+{
+    return (struct watched){.id = *id,
+                            .kind = command->kind,
+                            .services = (struct ulid *)(uintptr_t)command->services,
+                            .services_n = command->services_n,
+                            .next_number = 2};
+}
+
+enum command_state watch_outcome(const struct context *c, const struct state *state,
+                                 const struct ulid *id, struct bytes *ret_why)
+{
+    enum command_state ret = COMMAND_STATE_RUNNING;
+    struct arena mem = {0};
+    struct command_row command;
+
+    if (command_read(state, id, &command, &mem)) {
+        struct watched w = watched_of(id, &command);
+
+        ret = outcome(c, &w, ret_why);
+    }
+    arena_deinit(&mem);
+    return ret;
+}
+
 void watch_settle(struct watch *watch, struct context *c, struct turn *t)
 {
     uint32_t kept = 0;
 
     for (uint32_t k = 0; k < watch->count; k++) {
         struct watched *w = &watch->items[k];
+        struct bytes why;
+        enum command_state state = outcome(c, w, &why);
 
-        if (went_back(c, w)) {
-            draft_event(c, t, &w->id, w->next_number, COMMAND_STATE_FAILED,
-                        bytes_str("the new version did not get well: the one before runs"));
-            mem_free(w->services);
-        } else if (is_done(c, w)) {
-            draft_event(c, t, &w->id, w->next_number, COMMAND_STATE_DONE,
-                        bytes_str("in effect, as seen here"));
-            mem_free(w->services);
-        } else {
+        if (state == COMMAND_STATE_RUNNING) {
             watch->items[kept++] = *w;
+            continue;
         }
+        draft_event(c, t, &w->id, w->next_number, state, why);
+        mem_free(w->services);
     }
     watch->count = kept;
+}
+
+static void take_over(struct watch *watch, const struct context *c, const struct turn *t,
+                      const struct ulid *id)
+{
+    struct arena mem = {0};
+    struct command_row command;
+    struct command_info info;
+
+    for (uint32_t k = 0; k < watch->count; k++) {
+        if (ulid_equal(&watch->items[k].id, id))
+            return;
+    }
+    /* Batches and their steps have their executor. */
+    if (command_read(t->state, id, &command, &mem) && command.kind != COMMAND_KIND_BATCH &&
+        command.at_ms + TAKE_OVER_MS > t->wall_us / KITH_MS &&
+        !state_get(t->state, TABLE_ID_BATCH, ulid_bytes(&command.cause)) &&
+        command_look(c, t->state, id, &info, &mem) && info.state == COMMAND_STATE_ACCEPTED) {
+        struct watched w = watched_of(id, &command);
+
+        watch_add(watch, &w);
+    }
+    arena_deinit(&mem);
+}
+
+void watch_take_over(struct watch *watch, const struct context *c, const struct turn *t,
+                     const struct ulid *node)
+{
+    bool own = ulid_equal(node, &c->self);
+    struct bytes all = ulid_bytes(node);
+    const struct row *row = state_first(t->state, TABLE_ID_COMMAND_EVENT, all);
+
+    while (row) {
+        const struct row *next = state_next(t->state, row, all);
+        struct ulid id;
+
+        /* The last that it said of a command is its second word: that it was accepted, or not. */
+        memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
+        if (row->key.data[row->key.len - 1] == 1 &&
+            (!next || memcmp(next->key.data + sizeof(id.b), id.b, sizeof(id.b)) != 0) &&
+            (own || place_coordinates(&c->catalog, &id)))
+            take_over(watch, c, t, &id);
+        row = next;
+    }
+}
+
+void watch_event(struct watch *watch, struct context *c, const struct turn *t,
+                 const struct row *row)
+{
+    struct ulid id;
+
+    if (row->flags & ROW_TOMBSTONE || node_lives(&c->catalog, &row->origin))
+        return;
+    memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
+    if (!place_coordinates(&c->catalog, &id))
+        return;
+    take_over(watch, c, t, &id);
+    c->dirty = true;
 }

@@ -3,7 +3,7 @@
 /*
  * Commands whose effect is awaited: the peer that took a command watches until every service that it names is as it is
  * wanted, or goes back to the version before, and adds that to the command's history. Of more than WATCH_MAX the oldest
- * are no longer watched; nor are any after a restart of the daemon.
+ * are no longer watched. When that peer goes, the first of the others by rendezvous hashing of the command takes over.
  */
 #include "control/catalog/catalog.h"
 #include "state/turn.h"
@@ -29,5 +29,15 @@ void watch_deinit(struct watch *w);
 void watch_add(struct watch *w, const struct watched *command); /* copies what it points to */
 /* Ends the watching of those that are in effect now. */
 void watch_settle(struct watch *watch, struct context *c, struct turn *t);
+/* Goes on with what that peer left unfinished: it has gone, or it is this one and has just started. */
+void watch_take_over(struct watch *watch, const struct context *c, const struct turn *t,
+                     const struct ulid *node);
+/* A row of table command_event has come, which may be after its peer has gone. */
+void watch_event(struct watch *watch, struct context *c, const struct turn *t,
+                 const struct row *row);
+
+/* What has come of a command that was accepted: DONE or FAILED, with a static text, or RUNNING. */
+enum command_state watch_outcome(const struct context *c, const struct state *state,
+                                 const struct ulid *id, struct bytes *ret_why);
 
 #endif

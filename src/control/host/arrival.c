@@ -23,8 +23,10 @@ static const struct placement *placement_of(const struct context *c, const struc
 static void tell(struct context *c, struct turn *t, const struct arrival *a, const char *note)
 {
     const struct service *s = catalog_get(&c->catalog, &a->service);
+    const struct service_spec *spec = service_spec(&c->catalog, s);
 
-    folders_arrive(c, t, s->row.name, &a->slot, &a->data, bytes_str(note));
+    folders_arrive(c, t, spec ? spec_folder(spec) : s->row.name, &a->slot, &a->data,
+                   bytes_str(note));
 }
 
 static void ask(struct context *c, struct turn *t, const struct arrival *a, enum hand_step step)
@@ -62,7 +64,7 @@ static void bring(struct arrivals *arrivals, struct context *c, struct turn *t, 
                          .move_data = {.number = a->number,
                                        .pass = pass,
                                        .cluster = t->post->cluster,
-                                       .service = arena_bytes(&t->out->mem, s->row.name),
+                                       .service = arena_bytes(&t->out->mem, spec_folder(spec)),
                                        .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
                                        .user = spec->container.image.len
                                                    ? bytes_str("root") /* its users are its own */

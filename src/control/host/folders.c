@@ -138,7 +138,7 @@ static void keep_aside(struct locals *locals, struct context *c, struct turn *t,
         arena_deinit(&mem);
         return;
     }
-    row = (struct data_row){.service = i->spec->name,
+    row = (struct data_row){.service = spec_folder(i->spec),
                             .slot = slot_text(&i->slot, &mem),
                             .aside = true,
                             .ended_ms = t->wall_us / KITH_MS};
@@ -197,7 +197,7 @@ static bool is_copied(const struct context *c, const struct local *i)
 static void drop_copy(struct context *c, struct turn *t, struct local *i)
 {
     struct arena mem = {0};
-    struct data_row row = {.service = i->spec->name, .slot = slot_text(&i->slot, &mem)};
+    struct data_row row = {.service = spec_folder(i->spec), .slot = slot_text(&i->slot, &mem)};
 
     remove_folder(t, &i->data, &row);
     delete_row(c, t, &i->data);
@@ -220,8 +220,9 @@ void folders_time(struct locals *locals, struct context *c, struct turn *t, stru
         i->data = (struct ulid){0};
         i->data_us = KITH_NEVER;
     } else if (t->now_us >= i->data_us && members_feature(c->catalog.members) >= LEVEL) {
-        write_row(c, t, &i->data,
-                  &(struct data_row){.service = i->spec->name, .slot = slot_text(&i->slot, &mem)});
+        write_row(
+            c, t, &i->data,
+            &(struct data_row){.service = spec_folder(i->spec), .slot = slot_text(&i->slot, &mem)});
         i->data_us = KITH_NEVER;
     } else if (t->now_us >= i->data_us) {
         i->data_us = t->now_us + TELL_AGAIN;
@@ -307,4 +308,17 @@ void folders_drop(struct locals *locals, struct context *c, struct turn *t, cons
                    ulid_text(data).s, BYTES_ARG(row.service), BYTES_ARG(row.slot));
     }
     arena_deinit(&mem);
+}
+
+void folders_retire(struct locals *locals, struct context *c, struct turn *t, const struct local *i)
+{
+    if (!ulid_is_zero(&i->data) && is_dropped(t, &i->data))
+        folders_drop(locals, c, t, &i->data);
+}
+
+bool folders_are_shared(const struct local *other, const struct local *i)
+{
+    return ulid_equal(&other->service, &i->service) ||
+           (other->phase == PHASE_ENDING && other->spec && i->spec && hold_counts(i->spec) &&
+            bytes_equal(spec_folder(other->spec), spec_folder(i->spec)));
 }

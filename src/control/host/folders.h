@@ -39,4 +39,12 @@ bool folders_read(const struct context *c, const struct turn *t, const struct ul
 void folders_drop(struct locals *locals, struct context *c, struct turn *t,
                   const struct ulid *data);
 
+/* The instance is over, and is about to be forgotten: data that were dropped while it used them go now. */
+void folders_retire(struct locals *locals, struct context *c, struct turn *t,
+                    const struct local *i);
+
+/* With the same slot they would have one folder: they are of one service, or `other` is of one of that name that was
+ * removed by force, and has not ended yet. */
+bool folders_are_shared(const struct local *other, const struct local *i);
+
 #endif

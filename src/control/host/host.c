@@ -99,7 +99,7 @@ static const struct local *neighbour(const struct locals *locals, const struct l
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
         if (other != i && !other->renews && other->phase != PHASE_IDLE &&
-            ulid_equal(&other->service, &i->service) && slot_compare(&other->slot, &i->slot) == 0)
+            folders_are_shared(other, i) && slot_compare(&other->slot, &i->slot) == 0)
             return other;
     }
     return NULL;
@@ -367,14 +367,14 @@ static bool retire(struct locals *locals, struct context *c, struct turn *t, str
     kith_time until_us = i->ended_us + HOST_RETAIN;
 
     if (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING || local_named(c, i) ||
-        i->lease.ends || c->leaving || (s && s->known && run_here_is_kept(locals, i)))
-        return false;
-    if (s && s->known && has_copy(c, i))
+        i->lease.ends || c->leaving ||
+        (s && s->known && (run_here_is_kept(locals, i) || has_copy(c, i))))
         return false;
     if (s && s->known && i->state != INSTANCE_STATE_REFUSED && t->now_us < until_us) {
         *at_us = kith_time_min(*at_us, until_us);
         return false;
     }
+    folders_retire(locals, c, t, i);
     local_delete_row(c, t, i);
     local_free(locals, i);
     return true;

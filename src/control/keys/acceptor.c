@@ -131,6 +131,7 @@ static void read_rows(const struct state *state, const struct keys_ask *ask, str
         add(&r, state_held(state, TABLE_ID_LOCK, ask->keys[i]));
         add(&r, state_held(state, TABLE_ID_JOB, ask->keys[i]));
         add(&r, state_held(state, TABLE_ID_LEASE, ask->keys[i]));
+        add(&r, state_held(state, TABLE_ID_DECISION, ask->keys[i]));
         add(&r, state_held(state, TABLE_ID_BRIDGE, ask->keys[i]));
     }
     for (uint32_t i = 0; i < ask->trees_n && !r.too_many; i++) {
@@ -293,7 +294,7 @@ static bool agree_on_set(struct context *c, struct turn *t, const struct keys_as
 static void tell_digests(struct turn *t, struct keys_told *ret, struct arena *mem)
 {
     static const enum table_id tables[] = {TABLE_ID_KEY, TABLE_ID_LOCK, TABLE_ID_JOB,
-                                           TABLE_ID_LEASE};
+                                           TABLE_ID_LEASE, TABLE_ID_DECISION};
     uint64_t *digests = arena_array(mem, STATE_DIGESTS, sizeof(*digests));
 
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)

@@ -2,6 +2,7 @@
 
 #include "control/catalog/claims.h"
 #include "state/state.h"
+#include "wire/gen/batch.h"
 
 #include <string.h>
 
@@ -60,6 +61,22 @@ static const char *join(struct grants *g, struct turn *t, const struct key_op *o
     return NULL;
 }
 
+/* An executor has decided, by the row that it takes the place of. */
+static const char *decide(struct grants *g, struct turn *t, const struct key_op *op,
+                          struct arena *mem)
+{
+    const struct row *row = state_get(t->state, TABLE_ID_DECISION, op->key);
+    struct decision_row want, is = {0};
+    struct wire_error err;
+
+    if (decision_row_decode(&want, op->value, mem, &err) ||
+        (row && decision_row_decode(&is, row->value, mem, &err)))
+        return "that is no decision";
+    if (want.number == is.number + 1 && !g->decision.len)
+        g->decision = arena_bytes(mem, op->value);
+    return NULL;
+}
+
 const char *grants_take(struct grants *g, struct turn *t, const struct key_op *op,
                         struct arena *mem)
 {
@@ -68,6 +85,8 @@ const char *grants_take(struct grants *g, struct turn *t, const struct key_op *o
         return claim(g, t, op, mem);
     case KEY_OP_KIND_LEASE:
         return take_lease(g, t, op, mem);
+    case KEY_OP_KIND_DECIDE:
+        return decide(g, t, op, mem);
     default:
         return join(g, t, op, mem);
     }
@@ -75,7 +94,8 @@ const char *grants_take(struct grants *g, struct turn *t, const struct key_op *o
 
 uint32_t grants_changed(const struct grants *g)
 {
-    return g ? (uint32_t)g->claims_changed + g->lease_changed + g->joined : 0;
+    return g ? (uint32_t)g->claims_changed + g->lease_changed + g->joined + (g->decision.len > 0)
+             : 0;
 }
 
 uint32_t grants_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS])
@@ -90,6 +110,10 @@ uint32_t grants_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS])
     if (g->lease_changed) {
         ret[n].table = TABLE_ID_LEASE;
         lease_row_encode(&ret[n++].value, &g->lease);
+    }
+    if (g->decision.len) {
+        ret[n].table = TABLE_ID_DECISION;
+        buf_append(&ret[n++].value, g->decision.data, g->decision.len);
     }
     if (g->joined) {
         ret[n].table = TABLE_ID_BRIDGE;

@@ -2,8 +2,8 @@
 #define KITH_CONTROL_GRANTS_H
 /*
  * What a majority grants to one who asks, in rows that only proposers write: a run of a job to a host, the lease of a
- * slot to an instance, and an invitation to a cluster, so that a token lets one in. Whoever asks hears of it by the
- * row.
+ * slot to an instance, an invitation to a cluster, so that a token lets one in, and the next decision about batches to
+ * their executor. Whoever asks hears of it by the row.
  */
 #include "base/arena.h"
 #include "state/turn.h"
@@ -17,16 +17,17 @@ struct grants {                       /* of one key; a zeroed one is valid and e
     struct lease_row lease;
     bool joined; /* KEY_OP_KIND_JOIN: the key is the bridge's name */
     struct bridge_row bridge;
+    struct bytes decision; /* KEY_OP_KIND_DECIDE: the row; empty: it stays */
 };
 
-#define GRANTS_ROWS 3u
+#define GRANTS_ROWS 4u
 
 struct grant_row { /* to be written, with the key that was asked about */
     enum table_id table;
     struct buf value; /* owned */
 };
 
-/* One of these three. What cannot be granted stays as it is. Returns what is wrong with the question; NULL: nothing. */
+/* One of these four. What cannot be granted stays as it is. Returns what is wrong with the question; NULL: nothing. */
 const char *grants_take(struct grants *g, struct turn *t, const struct key_op *op,
                         struct arena *mem);
 uint32_t grants_changed(const struct grants *g); /* so many rows; of NULL none */

@@ -351,6 +351,7 @@ static void one_key(struct doing *d, struct key_view *v)
         break;
     case KEY_OP_KIND_CLAIM:
     case KEY_OP_KIND_LEASE:
+    case KEY_OP_KIND_DECIDE:
     case KEY_OP_KIND_JOIN:
         grant(d, v);
         break;

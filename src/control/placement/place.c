@@ -8,6 +8,7 @@
 #include "control/placement/rank.h"
 #include "control/placement/removal.h"
 #include "control/placement/runs.h"
+#include "control/placement/slot_moves.h"
 #include "control/placement/spare.h"
 #include "control/placement/surplus.h"
 #include "control/placement/tags.h"
@@ -93,11 +94,12 @@ bool place_write(struct context *c, struct turn *t, const struct service *s,
     const struct placement *former = catalog_placement(s, slot);
     const struct service_spec *spec = service_spec(&c->catalog, s);
     struct fared fared[PLACEMENT_ROW_FARED_MAX_ITEMS];
+    struct placement_move moves[PLACEMENT_ROW_MOVES_MAX_ITEMS];
     struct buf key = {0}, value = {0};
     uint64_t epoch;
 
     row->coordinator = c->self;
-    row->cause = s->row.command;
+    slot_moves_next(c, t, s, former, row, moves);
     row->failed = follows_failure(&c->catalog, former);
     if (ulid_is_zero(&row->data))
         hold_next(&c->catalog, s, former, row);
@@ -114,6 +116,8 @@ bool place_write(struct context *c, struct turn *t, const struct service *s,
 
     row->fared = NULL;
     row->fared_n = 0;
+    row->moves = NULL;
+    row->moves_n = 0;
     buf_deinit(&key);
     buf_deinit(&value);
     return result == 0;

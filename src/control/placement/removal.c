@@ -1,6 +1,7 @@
 #include "control/placement/removal.h"
 
 #include "control/catalog/edge_history.h"
+#include "control/catalog/names.h"
 #include "control/placement/place.h"
 #include "state/journal.h"
 
@@ -46,21 +47,41 @@ static void delete_parts(struct context *c, struct turn *t, struct bytes id)
     delete_rows(c, t, TABLE_ID_TRIAL, id);
 }
 
+static void delete_name(struct context *c, struct turn *t, const struct ulid *id, struct bytes name)
+{
+    struct ulid named;
+
+    if (names_find(&c->catalog.names, name, &named) && ulid_equal(&named, id))
+        (void)context_delete(c, t, TABLE_ID_NAME, name, /* major= */ 0);
+}
+
+void removal_now(struct context *c, struct turn *t, const struct ulid *id, struct bytes name)
+{
+    const struct service *s = catalog_get(&c->catalog, id);
+    struct bytes former = {0};
+    struct arena mem = {0};
+
+    if (s && s->known)
+        edge_history_keep(&c->catalog, t, s);
+    delete_name(c, t, id, name);
+    while (names_next_former(&c->catalog, id, &former)) {
+        former = arena_bytes(&mem, former);
+        delete_name(c, t, id, former);
+    }
+    (void)context_delete(c, t, TABLE_ID_SERVICE, ulid_bytes(id), /* major= */ 0);
+    delete_parts(c, t, ulid_bytes(id));
+    arena_deinit(&mem);
+}
+
 static void remove_all(struct context *c, struct turn *t, struct service *s)
 {
     struct ulid id = s->id;
     struct arena mem = {0};
     struct bytes name = arena_bytes(&mem, s->row.name);
-    const struct service *named = catalog_find(&c->catalog, name);
-    bool has_name = named && ulid_equal(&named->id, &id);
 
     journal_add(t->journal, t->wall_us / KITH_MS, "service-removed", name,
                 "nothing of it runs any more");
-    edge_history_keep(&c->catalog, t, s);
-    if (has_name)
-        (void)context_delete(c, t, TABLE_ID_NAME, name, /* major= */ 0);
-    (void)context_delete(c, t, TABLE_ID_SERVICE, ulid_bytes(&id), /* major= */ 0);
-    delete_parts(c, t, ulid_bytes(&id));
+    removal_now(c, t, &id, name);
     arena_deinit(&mem);
 }
 

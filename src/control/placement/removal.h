@@ -18,4 +18,7 @@ struct place;
  * going, and may be freed: it is not to be looked at again. */
 bool removal_settle(struct place *place, struct context *c, struct turn *t, struct service *s);
 
+/* Deletes all rows of a service, and its names, whatever runs of it. `id` and `name` do not point into the catalog. */
+void removal_now(struct context *c, struct turn *t, const struct ulid *id, struct bytes name);
+
 #endif

@@ -1,7 +1,9 @@
 #include "control/requests/answer.h"
 
 #include "control/catalog/realm_rows.h"
+#include "control/catalog/references.h"
 #include "control/catalog/service_status.h"
+#include "control/catalog/versions.h"
 #include "control/common/reply.h"
 #include "control/endpoints/failover.h"
 #include "control/endpoints/maintenance.h"
@@ -92,7 +94,8 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         .healthy = service_healthy(&c->catalog, s),
         .desired = s->row.desired,
         .spec_id = s->row.spec,
-        .spec = asked->service.len ? service_spec(&c->catalog, s) : NULL,
+        .version = version_last_change(t->state, &s->id).command,
+        .spec = asked->service.len ? references_spec(&c->catalog, s, mem) : NULL,
         .problem = explain_problem(place, c, s, tally),
         .registered = count_registered(ep, c, s->row.name),
         .runs_in = runs_in(t, s, mem),
@@ -136,7 +139,8 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
     answer.services = items;
     NAMES_FOREACH(n, &c->catalog)
     {
-        const struct service *s = catalog_find(&c->catalog, content_key(n));
+        const struct service *s = request.service.len ? catalog_find(&c->catalog, content_key(n))
+                                                      : catalog_named(&c->catalog, content_key(n));
 
         if (!s || (request.service.len && !bytes_equal(content_key(n), request.service)))
             continue;

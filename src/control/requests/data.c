@@ -1,5 +1,6 @@
 #include "control/requests/data.h"
 
+#include "control/catalog/references.h"
 #include "control/common/reply.h"
 #include "control/placement/hold.h"
 
@@ -59,7 +60,7 @@ static struct data_list list(const struct context *c, const struct turn *t, stru
             struct wire_error err;
 
             if (row.key.len == 32 && !data_row_decode(&says, row.value, &scratch, &err) &&
-                (!service.len || bytes_equal(says.service, service))) {
+                (!service.len || references_are_one(&c->catalog, says.service, service))) {
                 if (pass)
                     fill(c, &row, &says, &items[ret.data_n], mem);
                 ret.data_n++;

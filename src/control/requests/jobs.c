@@ -165,7 +165,7 @@ static struct job_list list_all(struct context *c, struct turn *t, struct arena 
     items = arena_array(mem, count, sizeof(*items));
     NAMES_FOREACH(n, &c->catalog)
     {
-        const struct service *s = catalog_find(&c->catalog, content_key(n));
+        const struct service *s = catalog_named(&c->catalog, content_key(n));
 
         if (s && s->job && ret.jobs_n < JOB_LIST_JOBS_MAX_ITEMS && list_runs(c, t, s, mem, &runs))
             items[ret.jobs_n++] = runs[0];

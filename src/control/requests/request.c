@@ -9,9 +9,7 @@
 #include "control/bridges/residency.h"
 #include "control/bus/bus_request.h"
 #include "control/commands/command.h"
-#include "control/commands/command_history.h"
 #include "control/commands/drill.h"
-#include "control/commands/undo.h"
 #include "control/control_internal.h"
 #include "control/endpoints/queries.h"
 #include "control/endpoints/registrar.h"
@@ -30,6 +28,7 @@
 #include "control/requests/health_request.h"
 #include "control/requests/jobs.h"
 #include "control/requests/outlook.h"
+#include "control/requests/registry.h"
 #include "control/requests/rollout.h"
 #include "control/secrets/secret_requests.h"
 #include "trust/authority.h"
@@ -144,10 +143,6 @@ static bool receive_question(struct control *c, struct turn *t, const struct inc
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
             answer_endpoints(&c->endpoints, &c->context, t, in);
         return true;
-    case WIRE_GET_COMMANDS:
-        if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
-            answer_commands(&c->context, t, in);
-        return true;
     case WIRE_GET_WHY:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
             explain_why(&c->place, &c->mesh, &c->scaling, &c->context, t, in);
@@ -167,10 +162,6 @@ static bool receive_question(struct control *c, struct turn *t, const struct inc
     case WIRE_GET_EVENTS:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
             answer_events(t, in);
-        return true;
-    case WIRE_GET_CONFLICTS:
-        if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
-            undo_answer(&c->context, t, in);
         return true;
     case WIRE_GET_DATA:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
@@ -219,6 +210,15 @@ static bool receive_graph(struct control *c, struct turn *t, const struct incomi
     else
         graph_answer(&c->place, &c->context, t, in);
     return true;
+}
+
+static bool receive_registry(struct control *c, struct turn *t, const struct incoming *in)
+{
+    bool is = registry_is_asked(in->envelope->kind);
+
+    if (is && allowed(t, in, authority_verb_of(in->envelope->kind), (struct bytes){0}))
+        registry_receive(c, t, in);
+    return is;
 }
 
 /* What peers ask and tell each other. */
@@ -426,7 +426,7 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
 
     if (receive_question(c, t, in) || receive_peer(c, t, in) || receive_registration(c, t, in) ||
         receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
-        receive_flags(c, t, in) || receive_graph(c, t, in))
+        receive_flags(c, t, in) || receive_graph(c, t, in) || receive_registry(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:

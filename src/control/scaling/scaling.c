@@ -2,6 +2,7 @@
 
 #include "base/duration.h"
 #include "base/mem.h"
+#include "control/catalog/versions.h"
 #include "control/commands/command.h"
 #include "control/control_internal.h"
 
@@ -186,6 +187,7 @@ static void scale(struct control *c, struct turn *t, const struct service *s,
     command(c, t,
             &(struct change){.kind = COMMAND_KIND_SCALE,
                              .service = s->row.name,
+                             .cause = version_command(t->state, &s->id, &s->row.spec),
                              .count = one->decided.count,
                              .why = buf_bytes(&why)});
     buf_deinit(&why);
@@ -208,6 +210,7 @@ static void resize(struct control *c, struct turn *t, const struct service *s, s
     command(c, t,
             &(struct change){.kind = COMMAND_KIND_RESIZE,
                              .service = s->row.name,
+                             .cause = version_command(t->state, &s->id, &s->row.spec),
                              .cpu_millis = to.cpu_millis,
                              .memory_bytes = to.memory_bytes,
                              .why = bytes_str("by what its instances used in the last 7 days")});

@@ -12,7 +12,7 @@ unit_modules = [
     'placement/balance', 'placement/devices', 'placement/displace', 'placement/explained', 'placement/fared', 'placement/fragment', 'placement/hold', 'placement/place', 'placement/removal', 'placement/runs', 'placement/tags', 'placement/trial', 'placement/vacancy', 'placement/what_if',
     'host/arrival', 'host/disk_limit', 'host/exits', 'host/health', 'host/host', 'host/lease', 'host/lifecycle', 'host/mesh_trust', 'host/ports', 'host/rebind', 'host/rendering', 'host/restart', 'host/rolling',
     'keys/joining', 'keys/proposer', 'keys/sessions', 'keys/voting',
-    'commands/command', 'commands/moving', 'commands/undo', 'commands/vet',
+    'commands/batches', 'commands/command', 'commands/executor', 'commands/moving', 'commands/rename', 'commands/revert', 'commands/stale', 'requests/blame', 'commands/undo', 'commands/vet',
     'healing/heal_plan', 'healing/heal_seeds', 'healing/healing', 'healing/slot_watch',
     'secrets/sealing',
     'scaling/resizing', 'scaling/scale_policy', 'scaling/scaling',

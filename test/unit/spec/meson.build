@@ -1,5 +1,5 @@
 unit_modules = [
-    'alert_file', 'heal_file', 'residency_file', 'rule_file',
+    'alert_file', 'batch_file', 'heal_file', 'residency_file', 'rule_file',
     'compose',
     'config', 'encoding',
     'edge_keys',

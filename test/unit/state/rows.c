@@ -4,6 +4,7 @@
 #include "state/rows_internal.h"
 #include "test.h"
 #include "wire/gen/access.h"
+#include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/graph.h"
 #include "wire/gen/secret.h"
@@ -103,6 +104,12 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
         break;
     case TABLE_ID_LEASE:
         lease_row_encode(out, &(struct lease_row){.number = n});
+        break;
+    case TABLE_ID_BATCH:
+        batch_row_encode(out, &(struct batch_row){.at_ms = n});
+        break;
+    case TABLE_ID_DECISION:
+        decision_row_encode(out, &(struct decision_row){.number = n});
         break;
     case TABLE_ID_VOTERS: {
         struct voter voter = {.node = id_of(n)};
@@ -237,6 +244,8 @@ static size_t key_bytes(enum table_id table)
         return 16;
     if (table == TABLE_ID_SEALING_KEY)
         return 65;
+    if (table == TABLE_ID_BATCH)
+        return 16;
     return table < sizeof(lengths) ? lengths[table]
                                    : 32; /* of tables that come later, any will do */
 }

@@ -1,3 +1,4 @@
+#include "wire/gen/batch.h"
 #include "world.h"
 
 #include "trust/access_text.h"
@@ -403,6 +404,31 @@ static void limits_are_kept(void **state)
     assert_true(is_good(w, 0, "shop"));
 }
 
+static void a_batch_needs_what_its_commands_need(void **state)
+{
+    struct world *w = *state;
+    struct role_row row = role("shop", "run service:shop-*");
+    struct service_spec specs[] = {world_mode("shop-a", 1, "x"), world_mode("shop-b", 1, "x")};
+    struct change stop = {.kind = COMMAND_KIND_STOP, .service = bytes_str("bank")};
+    struct change rename = {
+        .kind = COMMAND_KIND_RENAME, .service = specs[0].name, .name = bytes_str("bank")};
+    struct batch_step steps[] = {{.specs = specs, .specs_n = 2}, {.change = &stop}};
+    struct submit_batch batch = {.steps = steps, .steps_n = 2};
+
+    row.limits.services = 1;
+    give(w, row);
+    assert_true(!ask(w, 0, "shop", WIRE_SUBMIT_BATCH, &batch) && world_refused(w, "service:bank"));
+    batch.steps_n = 1;
+    assert_true(!ask(w, 0, "shop", WIRE_SUBMIT_BATCH, &batch) && world_refused(w, "allow 1"));
+    steps[0].specs_n = 1;
+    assert_true(ask(w, 0, "shop", WIRE_SUBMIT_BATCH, &batch));
+    world_until(w, world_healthy(w, 0, "shop-a") == 1, 20 * KITH_SEC);
+    assert_true(!ask(w, 0, "shop", WIRE_CHANGE, &rename) && world_refused(w, "service:bank"));
+    assert_true(ask(w, 0, NULL, WIRE_CHANGE, &rename));
+    assert_true(!ask(w, 0, "shop", WIRE_GET_LOGS, &(struct get_logs){.instance = specs[0].name}) &&
+                world_refused(w, "service:bank"));
+}
+
 static bool is_unsubscribed(struct world *w)
 {
     struct turn t = world_begin(&w->nodes[0]);
@@ -446,6 +472,7 @@ int main(void)
         STORY(a_service_gets_no_more_than_who_applies_it),
         STORY(lists_have_what_one_may_see),
         STORY(limits_are_kept),
+        STORY(a_batch_needs_what_its_commands_need),
         STORY(a_subscription_ends_with_its_right),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -332,7 +332,7 @@ static void test_the_history_is_readable_everywhere(void **state)
     (void)state;
     struct world *w = world_new(2);
     struct service_spec spec = world_spec("redis", 1, NULL);
-    struct service_spec bad = world_spec("api", 1, "nothing");
+    struct service_spec bad = world_spec("api", 1, "api");
 
     world_apply(w, 0, &spec, 1);
     assert_true(has_state(w, 0, COMMAND_KIND_APPLY, COMMAND_STATE_ACCEPTED));

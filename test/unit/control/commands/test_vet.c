@@ -29,16 +29,6 @@ static struct world *a_and_b(void)
     return w;
 }
 
-static void test_needs_must_be_there(void **state)
-{
-    (void)state;
-    struct world *w = a_and_b();
-    struct service_spec specs[] = {world_spec("c", 1, "nowhere"), world_spec("d", 1, NULL)};
-
-    refused(w, specs, 2, "c: it needs nowhere");
-    world_free(w);
-}
-
 /* An earlier version would start its program with the text as it stands. */
 static void test_what_is_new_waits_for_all_hosts_to_know_it(void **state)
 {
@@ -184,7 +174,6 @@ static void test_an_unchanged_service_stays_as_it_is(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_needs_must_be_there),
         cmocka_unit_test(test_what_is_new_waits_for_all_hosts_to_know_it),
         cmocka_unit_test(test_circles_are_refused_with_their_path),
         cmocka_unit_test(test_turning_an_edge_round_is_no_circle),

@@ -1,0 +1,115 @@
+#include "control/catalog/references.h"
+
+#include "base/nearest.h"
+
+#include <string.h>
+
+/* The reference with this number; false: there are fewer. */
+static bool reference_at(const struct service_spec *spec, uint32_t at, struct reference *ret)
+{
+    const struct mesh_spec *mesh = &spec->mesh;
+    const struct {
+        const char *key;
+        const struct bytes *names;
+        uint32_t count;
+    } lists[] = {{"needs", spec->needs, spec->needs_n},
+                 {"wants", spec->wants, spec->wants_n},
+                 {"fallback", &mesh->fallback, mesh->fallback.len ? 1 : 0},
+                 {"allow", mesh->allow, mesh->allow_n}};
+
+    for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++) {
+        if (at < lists[k].count) {
+            *ret = (struct reference){.key = lists[k].key, .name = lists[k].names[at]};
+            return true;
+        }
+        at -= lists[k].count;
+    }
+    if (at < mesh->traffic_n) /* a tag of its own instances, or another service */
+        *ret = (struct reference){"traffic", mesh->traffic[at].tag, /* optional= */ true};
+    return at < mesh->traffic_n;
+}
+
+bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret)
+{
+    while (spec && reference_at(spec, (*at)++, ret)) {
+        if (ret->name.len && !memchr(ret->name.data, '@', ret->name.len)) /* of another cluster */
+            return true;
+    }
+    return false;
+}
+
+/* Under which key it holds the name; NULL: it does not. */
+static const char *key_of(const struct service_spec *spec, struct bytes name)
+{
+    struct reference ref;
+
+    if (!spec)
+        return NULL;
+    if (bytes_equal(spec->folder, name))
+        return "data";
+    if (bytes_equal(spec->name, name))
+        return "service";
+    for (uint32_t at = 0; references_next(spec, &at, &ref);) {
+        if (bytes_equal(ref.name, name))
+            return ref.key;
+    }
+    return NULL;
+}
+
+bool references_have(const struct service_spec *spec, struct bytes name)
+{
+    return key_of(spec, name) != NULL;
+}
+
+const struct service *references_holder(const struct catalog *c, struct bytes name,
+                                        const char **ret_key)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        *ret_key = s->known ? key_of(service_spec(c, s), name) : NULL;
+        if (*ret_key)
+            return s;
+    }
+    return NULL;
+}
+
+const struct service_spec *references_spec(const struct catalog *c, const struct service *s,
+                                           struct arena *mem)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    struct service_spec *named = spec ? arena_alloc(mem, sizeof(*named)) : NULL;
+
+    if (named) {
+        *named = *spec;
+        named->name = s->row.name;
+    }
+    return named;
+}
+
+bool references_are_one(const struct catalog *c, struct bytes a, struct bytes b)
+{
+    const struct service *s = c->renamed.count ? catalog_find(c, a) : NULL;
+
+    return bytes_equal(a, b) || (s && s == catalog_find(c, b));
+}
+
+struct bytes references_nearest(const struct catalog *c, struct bytes name, struct arena *mem)
+{
+    struct arena scratch = {0};
+    const char **names = arena_array(&scratch, c->known, sizeof(*names));
+    const struct service *s;
+    size_t count = 0;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (s->known)
+            names[count++] = arena_str(&scratch, s->row.name);
+    }
+    const char *near = nearest(name, names, count);
+    struct bytes ret = near ? arena_bytes(mem, bytes_str(near)) : (struct bytes){0};
+
+    arena_deinit(&scratch);
+    return ret;
+}

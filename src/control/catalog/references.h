@@ -1,0 +1,38 @@
+#ifndef KITH_CONTROL_REFERENCES_H
+#define KITH_CONTROL_REFERENCES_H
+/*
+ * The places where a specification names other services.
+ *
+ * A name becomes a ULID once, by its row in table name, and stands for that service for as long as it exists: a service
+ * that is renamed keeps its former names, so no specification is rewritten and nothing restarts. A former name is given
+ * to another service only when nothing refers to it. A name that stands for nothing, or whose service is gone, stands
+ * for the next service that is created with it.
+ */
+#include "control/catalog/catalog.h"
+
+struct reference {
+    const char *key; /* of the service file */
+    struct bytes name;
+    bool optional; /* it need not be the name of a service at all */
+};
+
+/* For each: `*at` is 0 before the first. False at the end. */
+bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret);
+bool references_have(const struct service_spec *spec, struct bytes name);
+
+/* A service that would lose something if this name stood for another one: it refers to it, runs under it, or has its
+ * data under it. *ret_key says which. NULL: none. It looks at all services. */
+const struct service *references_holder(const struct catalog *c, struct bytes name,
+                                        const char **ret_key);
+
+/* For people: its specification with its present name, which a renamed service's has not. In mem; NULL: none. */
+const struct service_spec *references_spec(const struct catalog *c, const struct service *s,
+                                           struct arena *mem);
+
+/* They are the same name, or two names of one service. */
+bool references_are_one(const struct catalog *c, struct bytes a, struct bytes b);
+
+/* The name of a service that a mistyped one is nearest to, in mem; empty: none is near. */
+struct bytes references_nearest(const struct catalog *c, struct bytes name, struct arena *mem);
+
+#endif

@@ -1,0 +1,32 @@
+#ifndef KITH_CONTROL_BATCHES_H
+#define KITH_CONTROL_BATCHES_H
+/*
+ * Batches: commands that depend on others, expect a version of their service, or have a deadline. A single command with
+ * such terms is a batch of one.
+ *
+ * The peer that is asked checks a batch and records it, as a command and as a row of table batch; the executor carries
+ * it out (executor.h). Each step is a command of its own, whose id is derived from the batch's, and whose cause that is.
+ * A batch that is to be all or nothing is rehearsed first, and refused as a whole if any step would be.
+ */
+#include "control/commands/command.h"
+#include "wire/gen/batch.h"
+
+#define BATCHES_MAX        32u    /* that are not over */
+#define BATCH_BYTES_MAX    98304u /* of one, encoded */
+#define BATCH_DEADLINE     (1 * KITH_HOUR)
+#define BATCH_DEADLINE_MAX (7 * 24 * KITH_HOUR)
+
+/* Message submit_batch. */
+void batch_submit(struct control *c, struct turn *t, const struct incoming *in);
+
+/* One that is not over; in mem. False: there is none. */
+bool batch_read(const struct state *state, const struct ulid *id, struct batch_row *ret,
+                struct arena *mem);
+/* The step of this name; steps_n: there is none. */
+uint32_t batch_find(const struct submit_batch *batch, struct bytes name);
+/* For people: its name, or its number and what it does. In mem. */
+const char *batch_step_name(const struct submit_batch *batch, uint32_t k, struct arena *mem);
+/* When it has to be done, by the wall clock. */
+int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k);
+
+#endif

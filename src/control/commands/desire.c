@@ -1,0 +1,138 @@
+#include "control/commands/desire.h"
+
+#include "control/catalog/names.h"
+#include "control/commands/stay.h"
+#include "control/commands/vet.h"
+#include "control/control_internal.h"
+#include "control/placement/removal.h"
+
+uint64_t desire_stamp(const struct draft *r, const struct service *s)
+{
+    uint64_t stamp = 0;
+
+    for (unsigned k = 0; k < 8; k++)
+        stamp = stamp << 8 | r->id.b[k];
+    return stamp > s->row.restart_stamp ? stamp : s->row.restart_stamp + 1;
+}
+
+void desire_set(struct draft *r, const struct ulid *id, enum desired desired)
+{
+    const struct service *s = catalog_get(&r->control->context.catalog, id);
+    struct service_row row = s->row;
+
+    row.name = arena_bytes(&r->mem, s->row.name);
+    row.spec = service_applied(s);
+    if (desired == DESIRED_RUNNING && row.desired != DESIRED_RUNNING)
+        row.restart_stamp = desire_stamp(r, s);
+    row.desired = desired;
+    draft_put_service(r, id, &row);
+}
+
+void desire_create(struct draft *r, const struct service_spec *spec, const struct ulid *id,
+                   const struct ulid *spec_id, enum desired desired)
+{
+    struct service_row row = {.name = spec->name, .spec = *spec_id, .desired = desired};
+    struct service_spec own = *spec;
+
+    own.folder = (struct bytes){0}; /* nobody begins with another one's data */
+    draft_put_spec(r, id, spec_id, &own);
+    draft_put_count(r, id, spec->count, spec->every_host);
+    draft_put_name(r, spec->name, id, /* renamed= */ false);
+    draft_put_service(r, id, &row);
+    draft_say(r, "created", spec->name);
+}
+
+/* ---- ending ---- */
+
+/* Returns how many folders. */
+static uint32_t purge(struct draft *r, struct bytes name)
+{
+    uint32_t folders = stay_drop_all(r, name);
+
+    if (folders) {
+        buf_printf(&r->text, " with %u data folder%s", folders, folders == 1 ? "" : "s");
+        r->altered.lasting = "it removed data";
+    }
+    return folders;
+}
+
+static void end_one(struct draft *r, struct ulid id, const struct change *request)
+{
+    struct context *c = &r->control->context;
+    struct bytes name = arena_bytes(&r->mem, catalog_get(&c->catalog, &id)->row.name);
+    bool remove = request->kind == COMMAND_KIND_RM;
+
+    draft_say(r, remove ? "removes" : "stops", name);
+    if (remove && request->purge)
+        (void)purge(r, name);
+    desire_set(r, &id, remove ? DESIRED_REMOVED : DESIRED_STOPPED);
+    if (remove && request->force)
+        removal_now(c, r->turn, &id, name);
+}
+
+static void say_users(struct draft *r, struct graph_ids users)
+{
+    for (size_t k = 0; k < users.count; k++)
+        buf_printf(&r->text, "%s " BYTES_FMT, k ? "," : "",
+                   BYTES_ARG(catalog_get(&r->control->context.catalog, &users.ids[k])->row.name));
+}
+
+bool desire_end(struct draft *r, const struct service *s, const struct change *request)
+{
+    bool remove = request->kind == COMMAND_KIND_RM;
+    struct graph_ids users = vet_users(&r->control->context.catalog, s, remove, &r->mem);
+    struct ulid id = s->id;
+
+    if (users.count && !request->cascade && !(remove && request->force)) {
+        buf_str(&r->text, "needed by");
+        say_users(r, users);
+        buf_str(&r->text, ": end these first, or all of them with --cascade");
+        return false;
+    }
+    for (size_t k = 0; request->cascade && k < users.count; k++) {
+        if (r->services_n + 1 < COMMAND_ROW_SERVICES_MAX_ITEMS)
+            draft_service(r, &users.ids[k]);
+        end_one(r, users.ids[k], request);
+    }
+    end_one(r, id, request);
+    if (users.count && !request->cascade) {
+        buf_str(&r->text, "; warning: it is still needed by");
+        say_users(r, users);
+    }
+    return true;
+}
+
+/* A service that was created twice, a name without a service, rows that this version cannot read. */
+static bool force_remains(struct draft *r, struct bytes word)
+{
+    struct context *c = &r->control->context;
+    struct ulid id;
+    bool named = names_find(&c->catalog.names, word, &id);
+
+    if (!named && (ulid_parse(&id, word) || !catalog_get(&c->catalog, &id)))
+        return false;
+    const struct service *s = catalog_get(&c->catalog, &id);
+    struct bytes name = s && s->known ? arena_bytes(&r->mem, s->row.name) : word;
+
+    draft_service(r, &id);
+    draft_say(r, "removes what there is of", word);
+    r->altered.lasting = "it removed rows that were of no service in working order";
+    removal_now(c, r->turn, &id, name);
+    return true;
+}
+
+bool desire_end_remains(struct draft *r, const struct change *request)
+{
+    bool forced = request->force && force_remains(r, request->service);
+
+    if (!forced)
+        draft_say(r, "removes what is left of", request->service);
+    return (request->purge && purge(r, request->service) > 0) || forced;
+}
+
+void desire_remove_now(struct draft *r, const struct service *s)
+{
+    struct ulid id = s->id;
+
+    removal_now(&r->control->context, r->turn, &id, arena_bytes(&r->mem, s->row.name));
+}

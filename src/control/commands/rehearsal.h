@@ -1,0 +1,41 @@
+#ifndef KITH_CONTROL_REHEARSAL_H
+#define KITH_CONTROL_REHEARSAL_H
+/*
+ * Commands of a batch, carried out on a copy of the registry: by the code that carries out all commands, and without any
+ * effect. What they wrote there is thrown away when a batch is only checked, and becomes a decision (decision.h) when
+ * it is executed.
+ *
+ * The copy has what defines the services, and the slots and instances of those that the commands name. So making it
+ * costs as much as there are services, and not as much as there are instances.
+ */
+#include "control/commands/command.h"
+#include "wire/gen/batch.h"
+
+struct rehearsal {
+    const struct context *real;
+    const struct state *real_state;
+    struct control *control; /* of the copy */
+    struct turn turn;
+    struct effects out;
+    struct post post;
+    struct envelope envelope;
+    struct arena mem;
+};
+
+/* It lasts no longer than the turn, and does not move. */
+void rehearsal_init(struct rehearsal *r, const struct context *real, const struct turn *t);
+void rehearsal_deinit(struct rehearsal *r);
+
+/* Carries out a step, or refuses it. *ret_text says what it did or why not; in r->mem. */
+bool rehearsal_step(struct rehearsal *r, const struct batch_row *batch, uint32_t k,
+                    struct bytes *ret_text);
+/* Records that a step ends in this state without having been carried out. */
+void rehearsal_pass(struct rehearsal *r, const struct batch_row *batch, uint32_t k,
+                    enum command_state state, struct bytes why);
+/* Undoes the steps that were carried out; false: that is refused. *ret_text as above. */
+bool rehearsal_undo(struct rehearsal *r, const struct batch_row *batch, struct bytes *ret_text);
+
+/* The rows that were written until now, and how many bytes they have; in r->mem. Returns how many. */
+uint32_t rehearsal_records(struct rehearsal *r, const struct bytes **ret, size_t *ret_bytes);
+
+#endif

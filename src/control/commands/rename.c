@@ -1,0 +1,188 @@
+#include "control/commands/rename.h"
+
+#include "base/label.h"
+#include "control/catalog/bus.h"
+#include "control/catalog/realm_rows.h"
+#include "control/catalog/references.h"
+#include "control/commands/revise.h"
+#include "control/commands/reword.h"
+#include "control/commands/vet.h"
+#include "control/control_internal.h"
+#include "control/placement/hold.h"
+
+bool rename_is_free(struct draft *r, struct bytes name, const struct service *taker)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service *owner = catalog_find(c, name), *holder;
+    const char *key;
+
+    if (!owner || owner == taker || bytes_equal(owner->row.name, name))
+        return true;
+    holder = references_holder(c, name, &key);
+    if (!holder)
+        return true;
+    const struct service_spec *spec = service_spec(c, owner);
+
+    buf_printf(&r->text, BYTES_FMT " is a former name of " BYTES_FMT, BYTES_ARG(name),
+               BYTES_ARG(owner->row.name));
+    if (spec && hold_counts(spec) && bytes_equal(spec_folder(spec), name))
+        buf_printf(&r->text, ", whose data lie under it: write " BYTES_FMT ", or take another name",
+                   BYTES_ARG(owner->row.name));
+    else
+        buf_printf(&r->text,
+                   ", and " BYTES_FMT " still has it under `%s:`. Write " BYTES_FMT
+                   ", or free the name with `kith registry migrate`",
+                   BYTES_ARG(holder->row.name), key, BYTES_ARG(owner->row.name));
+    return false;
+}
+
+/* ---- rename ---- */
+
+static bool is_among(const struct bytes *names, uint32_t n, struct bytes name)
+{
+    while (n > 0 && !bytes_equal(names[n - 1], name))
+        n--;
+    return n > 0;
+}
+
+static bool vet_allowed(struct draft *r, const struct service *s, struct bytes name)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service *other;
+
+    SERVICES_FOREACH(other, c)
+    {
+        const struct service_spec *spec = service_spec(c, other);
+        const struct mesh_spec *m = spec && spec->mesh.allow_n ? &spec->mesh : NULL;
+
+        if (m && other == s) {
+            buf_str(&r->text,
+                    "it has `allow:`, and its callers' addresses go by its name: apply it "
+                    "without that first");
+            return false;
+        }
+        if (m && is_among(m->allow, m->allow_n, s->row.name) &&
+            !is_among(m->allow, m->allow_n, name)) {
+            buf_printf(&r->text,
+                       BYTES_FMT " allows it by its name: add " BYTES_FMT " to that list first",
+                       BYTES_ARG(other->row.name), BYTES_ARG(name));
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool vet_realms(struct draft *r, const struct service *s, struct bytes name)
+{
+    struct row row = {0};
+    struct realm of;
+
+    while (realm_rows_next(r->turn->state, &row, &of, &r->mem)) {
+        if (!realm_has(&of.row, s->row.name) && !realm_has(&of.row, name))
+            continue;
+        buf_printf(&r->text, "the realm " BYTES_FMT " shares it with another cluster by its name",
+                   BYTES_ARG(of.name));
+        return false;
+    }
+    return true;
+}
+
+bool rename_vet(struct draft *r, const struct service *s, struct bytes name)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service_spec *spec = service_spec(c, s);
+    size_t said = r->text.len;
+
+    if (!label_ok(name))
+        buf_str(&r->text, VET_NAME_RULE);
+    else if (bytes_equal(s->row.name, name))
+        buf_str(&r->text, "that is its name already");
+    else if (catalog_named(c, name))
+        buf_printf(&r->text, "there is a service " BYTES_FMT " already", BYTES_ARG(name));
+    else if (bytes_equal_str(s->row.name, BUS_SERVICE) || bytes_equal_str(name, BUS_SERVICE))
+        buf_str(&r->text, "the message bus is found by the name " BUS_SERVICE);
+    else if (!catalog_find(c, name) && spec && references_have(spec, name))
+        buf_printf(&r->text, "it refers to " BYTES_FMT ", and would then refer to itself",
+                   BYTES_ARG(name));
+    else if (!catalog_find(c, name) && vet_closes_cycle(c, s, name))
+        buf_printf(&r->text,
+                   "what it needs waits for a service " BYTES_FMT ": that would be a circle",
+                   BYTES_ARG(name));
+    return r->text.len == said && rename_is_free(r, name, s) && vet_realms(r, s, name) &&
+           vet_allowed(r, s, name);
+}
+
+void rename_service(struct draft *r, const struct service *s, struct bytes name)
+{
+    struct bytes former = arena_bytes(&r->mem, s->row.name);
+    struct service_row row = s->row;
+    struct ulid id = s->id;
+
+    row.name = name;
+    row.spec = service_applied(s);
+    draft_put_name(r, former, &id, /* renamed= */ true);
+    draft_put_name(r, name, &id, /* renamed= */ true);
+    draft_put_service(r, &id, &row);
+    buf_printf(&r->text, "%s" BYTES_FMT " is called " BYTES_FMT " now", r->text.len ? ", " : "",
+               BYTES_ARG(former), BYTES_ARG(name));
+}
+
+/* ---- migrate ---- */
+
+static struct bytes present_name(const void *catalog, struct bytes name)
+{
+    const struct service *s = catalog_find(catalog, name);
+
+    return s ? s->row.name : name;
+}
+
+/* A new version would have it run once more. */
+static bool runs_once(const struct service_spec *spec)
+{
+    return spec->job.kind == JOB_KIND_ONCE ||
+           (spec->job.kind == JOB_KIND_NONE && spec->on_exit != ON_EXIT_RESTART);
+}
+
+static void migrate_one(struct draft *r, const struct service *s, struct buf *left)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service_spec *is = service_spec(c, s);
+    struct rewording how = {.name_of = present_name, .arg = c, .mem = &r->mem};
+    struct service_spec reworded = reword_spec(&how, is);
+    struct service_spec spec = revise_kept(r, s, &reworded);
+    struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, r->services_n);
+    struct wire_error err;
+    struct realm realm;
+
+    spec.mesh.allow = is->mesh.allow; /* it goes by the name that a caller runs under */
+    if (revise_same(is, &spec) || realm_rows_rest(r->turn->state, s->row.name, &realm, &r->mem))
+        return;
+    if (runs_once(is) || wire_check(&service_spec_struct, &spec, &err) ||
+        r->services_n == COMMAND_ROW_SERVICES_MAX_ITEMS) {
+        buf_printf(left, "%s" BYTES_FMT, left->len ? ", " : "", BYTES_ARG(s->row.name));
+        return;
+    }
+    draft_service(r, &s->id);
+    draft_say(r, "changed", s->row.name);
+    revise(r, s, &spec, &spec_id);
+}
+
+void rename_migrate(struct draft *r)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service *s;
+    struct buf left = {0};
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (c->renamed.count && service_kept(c, s))
+            migrate_one(r, s, &left);
+    }
+    if (!r->services_n)
+        buf_str(&r->text, left.len ? "nothing was changed" : "no service uses a former name");
+    if (left.len)
+        buf_printf(&r->text, "; apply these yourself, since a new version would run them again: %s",
+                   buf_cstr(&left));
+    buf_deinit(&left);
+    draft_accept(r);
+}

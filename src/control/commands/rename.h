@@ -1,0 +1,22 @@
+#ifndef KITH_CONTROL_RENAME_H
+#define KITH_CONTROL_RENAME_H
+/*
+ * `kith rename`, and what follows from it. A service gets another name and keeps its ULID, its instances, its data and
+ * its former names, by which others go on finding it (catalog/references.h).
+ *
+ * Refused are services whose name is what others trust them by: those of a realm, and those under `allow:`.
+ */
+#include "control/commands/draft.h"
+
+/* False: it cannot have this name, and r->text says why. */
+bool rename_vet(struct draft *r, const struct service *s, struct bytes name);
+void rename_service(struct draft *r, const struct service *s, struct bytes name);
+
+/* Whether a name can be given to a service that is new, or to `taker`. False: it is a former name that is still in use,
+ * which r->text says. */
+bool rename_is_free(struct draft *r, struct bytes name, const struct service *taker);
+
+/* Each specification that has a former name in it is applied again with the present one. Accepts or rejects. */
+void rename_migrate(struct draft *r);
+
+#endif
