@@ -1743,6 +1743,25 @@ paths:
           headers:
             X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
         default: {$ref: '#/components/responses/Error'}
+  /rotation:
+    get:
+      operationId: rotation
+      tags: [members]
+      summary: When the cluster's keys were rotated, and which hosts do not have the latest ones yet.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Rotation'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+        default: {$ref: '#/components/responses/Error'}
   /secrets:
     get:
       operationId: secrets
@@ -4246,6 +4265,15 @@ components:
         drill: {type: string, description: what came of the last one}
         drilled: {type: string, format: date-time, description: when that began}
       required: [name, state, with, equal, since, services, keys, queues, why, auto, drill, drilled]
+    Rotation:
+      type: object
+      description: Which keys the cluster has.
+      properties:
+        rotations: {type: integer, description: how often they were rotated}
+        latest: {type: string, format: date-time, nullable: true, description: when that was done last}
+        hosts: {type: integer, description: members that have the latest keys}
+        behind: {type: array, items: {type: string}, description: names of those that do not}
+      required: [rotations, latest, hosts, behind]
     Secret:
       type: object
       description: What may be known of a secret.

@@ -193,8 +193,9 @@ static enum kith_client_result strange(struct kith_client *c)
             name_of(c));
     return failed(c, KITH_CLIENT_REFUSED,
                   "%s does not accept %s: it is another cluster's, runs "
-                  "without keys (--insecure), or is no kithd",
-                  name_of(c), c->token.len ? "this token" : "the keys of this cluster");
+                  "without keys (--insecure), or is no kithd. After `kith cluster rotate` %s",
+                  name_of(c), c->token.len ? "this token" : "the keys of this cluster",
+                  c->token.len ? "a token has to be made again" : "a key needs `kith key renew`");
 }
 
 /* In words, what stands between us and the peer; 0 while there is still hope. `final`: time is over. */

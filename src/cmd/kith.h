@@ -124,6 +124,7 @@ int kith_rollout(struct kith *k);
 int kith_rollback(struct kith *k);
 int kith_rm(struct kith *k);
 int kith_secret_set(struct kith *k);
+extern const char kith_secret_set_help[];
 int kith_secret_list(struct kith *k);
 int kith_secret_rm(struct kith *k);
 int kith_data(struct kith *k);
@@ -182,5 +183,9 @@ int kith_whoami(struct kith *k);
 int kith_show_identity(struct kith *k, const struct identity_told *who); /* as that does */
 int kith_can(struct kith *k);
 int kith_key_new(struct kith *k);
+int kith_key_renew(struct kith *k);
+int kith_cluster_rotate(struct kith *k);
+extern const char kith_cluster_rotate_help[];
+int kith_cluster_keys(struct kith *k);
 
 #endif

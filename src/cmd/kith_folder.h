@@ -5,6 +5,7 @@
  *
  *     cluster.keys    struct cluster_keys: the issuer's and the ring's secrets; makes tokens
  *     operator.key    struct identity: who the operator is; connects and is admitted
+ *     rotations       struct ring_news, after `kith cluster rotate`: public, for `kith key renew`
  */
 #include "cmd/kith.h"
 #include "trust/keyfile.h"

@@ -1,6 +1,6 @@
 #ifndef KITH_CMD_KITH_ISSUE_H
 #define KITH_CMD_KITH_ISSUE_H
-/* What `kith setup` shares with the verbs that make keys and tokens (kith_keys.c). */
+/* What `kith setup` and `kith cluster rotate` share with the verbs that make keys and tokens (kith_keys.c). */
 #include "cmd/kith_folder.h"
 #include "trust/token.h"
 
@@ -10,5 +10,9 @@ int issue_cluster(struct kith *k, struct cluster_keys *ret);
 
 /* A token: `expires_ms` of the request is how long it is good, and what it needs of the keys is filled in here. */
 void issue_token(struct buf *out, const struct cluster_keys *keys, struct token_request request);
+
+/* Append the text of cluster.keys, and that of a key file. */
+void issue_cluster_text(struct buf *out, const struct cluster_keys *keys);
+void issue_key_text(struct buf *out, const struct identity *who, enum principal_kind kind);
 
 #endif

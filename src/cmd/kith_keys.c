@@ -47,11 +47,13 @@ static int check_name(const struct kith *k)
 
 void issue_token(struct buf *out, const struct cluster_keys *keys, struct token_request request)
 {
-    struct sign_pair issuer;
+    struct sign_pair issuer, latest;
     struct curve_pair ring;
 
     keys_sign_pair(&issuer, &keys->issuer_seed);
-    keys_curve_pair_from_secret(&ring, &keys->ring_secret);
+    keys_sign_pair(&latest, &keys->latest_issuer_seed);
+    keys_curve_pair_from_secret(&ring,
+                                keys->rotations_n ? &keys->latest_ring_secret : &keys->ring_secret);
     request.issuer = &issuer;
     request.id = ask_fresh_id();
     request.cluster = keys->cluster;
@@ -59,10 +61,30 @@ void issue_token(struct buf *out, const struct cluster_keys *keys, struct token_
     request.issued_ms = ask_wall_ms();
     request.expires_ms += request.issued_ms; /* given as a duration */
     request.ring_public = ring.public_key;
+    request.rotations = (struct rotations){keys->rotations, keys->rotations_n};
+    request.latest_issuer = &latest;
+    request.latest_ring_secret = keys->latest_ring_secret;
     token_make(out, &request);
     keys_wipe(&issuer, sizeof(issuer));
+    keys_wipe(&latest, sizeof(latest));
     keys_wipe(&ring, sizeof(ring));
     keys_wipe(&request, sizeof(request));
+}
+
+void issue_key_text(struct buf *out, const struct identity *who, enum principal_kind kind)
+{
+    buf_printf(out, "The key of " BYTES_FMT ", %s of the Kith cluster %s. It is a secret.\n",
+               BYTES_ARG(who->name), principal_kind_name(kind), ulid_text(&who->cluster).s);
+    keyfile_write_identity(out, who);
+}
+
+void issue_cluster_text(struct buf *out, const struct cluster_keys *keys)
+{
+    buf_printf(
+        out,
+        "The keys of the Kith cluster %s. Whoever holds them can let anybody in: keep them safe.\n",
+        ulid_text(&keys->cluster).s);
+    keyfile_write_cluster(out, keys);
 }
 
 /* Makes a key of an opened token: fresh id and seed, certificate signed with the token's key. */
@@ -74,7 +96,8 @@ static void key_of(struct buf *out, const struct token *token, const struct gran
                            .made_ms = ask_wall_ms(),
                            .name = name,
                            .cluster = grant->cluster,
-                           .ring_public = token->ring_public};
+                           .ring_public = token->ring_public,
+                           .rotation = token->rotation};
     struct sign_pair pair;
     struct buf certificate = {0};
 
@@ -83,9 +106,7 @@ static void key_of(struct buf *out, const struct token *token, const struct gran
                      &(struct certificate_subject){
                          .id = who.id, .pair = &pair, .name = name, .issued_ms = who.made_ms});
     who.certificate = buf_bytes(&certificate);
-    buf_printf(out, "The key of " BYTES_FMT ", %s of the Kith cluster %s. It is a secret.\n",
-               BYTES_ARG(name), principal_kind_name(grant->kind), ulid_text(&grant->cluster).s);
-    keyfile_write_identity(out, &who);
+    issue_key_text(out, &who, grant->kind);
     keys_wipe(&pair, sizeof(pair));
     keys_wipe(&who, sizeof(who));
     buf_deinit(&certificate);
@@ -96,11 +117,7 @@ static int write_cluster(struct kith *k, const struct cluster_keys *keys)
     struct buf path = {0}, text = {0};
 
     folder_path(k, &path, FOLDER_CLUSTER_FILE);
-    buf_printf(
-        &text,
-        "The keys of the Kith cluster %s. Whoever holds them can let anybody in: keep them safe.\n",
-        ulid_text(&keys->cluster).s);
-    keyfile_write_cluster(&text, keys);
+    issue_cluster_text(&text, keys);
     int status = folder_write(k, buf_cstr(&path), buf_bytes(&text));
 
     keys_wipe(text.data, text.len);
@@ -295,6 +312,9 @@ int kith_token_new(struct kith *k)
     struct buf encoded = {0};
     int status = folder_read_cluster(k, &keys);
 
+    if (status == KITH_DONE && keys.unconfirmed)
+        status = kith_failed(
+            "a rotation of the cluster's keys was begun and not finished: say `kith cluster rotate` again first");
     if (status == KITH_DONE)
         status = fill_request(k, &request, &keys);
     if (status == KITH_DONE)

@@ -333,14 +333,9 @@ const struct verb kith_verbs[] = {
      "`kith exec db -- sh` is a shell; else standard input, output and errors are its own. Ends with its exit status. All that it\n"
      "started ends with it, and it ends when kith does.\n",
      kith_exec},
-    {"secret set", "NAME [FILE | -]", 1, 2, 0,
-     "keep a password or a key for services, sealed to the hosts",
-     "The value, up to 32 KiB, is read from FILE or standard input; at a terminal it is asked for. A service gets it by\n"
-     "`secrets: {PW: NAME}` in its file. Instances that run keep the former value until they are restarted.\n",
-     kith_secret_set},
-    {"secret list", "", 0, 0, 0, "the names of the secrets, and which services use them",
-     "HOSTS is the number of hosts that can open a secret. No verb shows a value.\n",
-     kith_secret_list},
+    {"secret set", "NAME [FILE | -]", 1, 2, 0, "keep a password or a key for services",
+     kith_secret_set_help, kith_secret_set},
+    {"secret list", "", 0, 0, 0, "names of secrets, and who uses them", NULL, kith_secret_list},
     {"secret rm", "NAME", 1, 1, 0, "remove a secret that no service uses", NULL, kith_secret_rm},
     {"profile", "SERVICE[/SLOT] | INSTANCE | kithd[/HOST]...", 1, ARGS_WORDS_MAX, F(FOR) | F(OUT),
      "where its time goes: processor, waits, memory and I/O",
@@ -544,6 +539,10 @@ const struct verb kith_verbs[] = {
      "make your own operator's or client's key out of a token",
      "Asks no peer. Writes operator.key into the operator's folder; `kith -a ADDR` uses it from then on.\n",
      kith_key_new},
+    {"cluster rotate", "", 0, 0, 0, "give the cluster new keys, while everything runs",
+     kith_cluster_rotate_help, kith_cluster_rotate},
+    {"cluster keys", "", 0, 0, 0, "which hosts lack the latest keys", NULL, kith_cluster_keys},
+    {"key renew", "FILE", 1, 1, 0, "update your key after a rotation", NULL, kith_key_renew},
     {"setup", "[TOKEN]", 0, 1, F(BIND) | F(NAME),
      "make this host part of a cluster: keys, configuration, daemon",
      "As root, on a host with Kith installed. Without a token it begins a cluster, and prints the line to type on\n"

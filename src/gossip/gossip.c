@@ -16,6 +16,7 @@
 #include "gossip/membership/member_events.h"
 #include "gossip/membership/reap.h"
 #include "gossip/membership/rejoin.h"
+#include "gossip/membership/rekey.h"
 #include "gossip/membership/self.h"
 #include "gossip/membership/tombstone_gc.h"
 #include "gossip/topics/topics.h"
@@ -27,6 +28,7 @@ struct gossip {
     struct core core;
     struct self *self;
     struct admit *admit;
+    struct rekey *rekey;
     struct joiner *joiner;
     struct detect *detect;
     struct overlay *overlay;
@@ -54,8 +56,9 @@ struct gossip *gossip_new(struct members *members, struct sync *sync)
     g->core.atlas = coordinates_new(&g->core.self);
     g->core.ways = transports_new(members);
     g->self = self_new(&g->core);
-    g->admit = admit_new(&g->core);
-    g->joiner = joiner_new(&g->core, g->admit, g->self);
+    g->rekey = rekey_new(&g->core);
+    g->admit = admit_new(&g->core, rekey_known(g->rekey));
+    g->joiner = joiner_new(&g->core, g->admit, g->rekey, g->self);
     g->detect = detect_new(&g->core);
     g->overlay = overlay_new(&g->core, g->detect);
     g->topics = topics_new(&g->core, g->overlay, suspected, g);
@@ -72,6 +75,7 @@ void gossip_free(struct gossip *g)
     detect_free(g->detect);
     joiner_free(g->joiner);
     admit_free(g->admit);
+    rekey_free(g->rekey);
     self_free(g->self);
     transports_free(g->core.ways);
     coordinates_free(g->core.atlas);
@@ -159,6 +163,7 @@ void gossip_start(struct gossip *g, struct turn *t, const struct event_start *st
     load(g, t);
     tombstone_gc_start(&g->confirm, &g->core, t, start->tombstones_us);
     self_start(g->self, t, start);
+    rekey_start(g->rekey, start);
     joiner_start(g->joiner, t, start);
 }
 
@@ -217,7 +222,7 @@ bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in)
     buf_reset(&g->done.changed);
     bool taken = admit_receive(g->admit, t, in) || joiner_receive(g->joiner, t, in) ||
                  from_member(g, t, in) || gossip_request(&request, t, in) ||
-                 topics_request(g->topics, t, in);
+                 topics_request(g->topics, t, in) || rekey_receive(g->rekey, t, in);
     loadcast_take(g->load, t);
     enter(g, t);
     follow_ways(g, t);
@@ -278,6 +283,7 @@ void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
         keep_boot(g, t, before);
     if (row->table == TABLE_ID_INTEREST)
         topics_row(g->topics, row);
+    rekey_row(g->rekey, t, row);
     loadcast_row(g->load, row);
     overlay_changed(g->overlay, t, row, before != NULL);
     time_it(g, t, row);
@@ -351,6 +357,7 @@ void gossip_time(struct gossip *g, struct turn *t)
     begin_step(g, t);
     enter(g, t);
     admit_time(g->admit, t);
+    rekey_time(g->rekey, t);
     joiner_time(g->joiner, t);
     self_time(g->self, t);
     detect_time(g->detect, t);
@@ -373,6 +380,7 @@ kith_time gossip_deadline(const struct gossip *g)
         return 0;
     kith_time at_us = kith_time_min(joiner_deadline(g->joiner), self_deadline(g->self));
     at_us = kith_time_min(at_us, admit_deadline(g->admit));
+    at_us = kith_time_min(at_us, rekey_deadline(g->rekey));
     at_us = kith_time_min(at_us, detect_deadline(g->detect));
     at_us = kith_time_min(at_us, member_events_deadline(&g->notes));
     at_us = kith_time_min(at_us, reap_deadline(&g->reaper));

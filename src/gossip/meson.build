@@ -8,7 +8,7 @@ kith_gossip = static_library(
         'detector/rings.c', 'detector/local_health.c', 'detector/probe_state.c',
         'membership/admit.c', 'membership/rejoin.c', 'membership/tombstone_gc.c', 'membership/distance.c',
         'membership/hello.c', 'membership/joiner.c', 'membership/member_events.c', 'membership/reap.c',
-        'membership/gossip_request.c', 'membership/seeds.c', 'membership/self.c',
+        'membership/gossip_request.c', 'membership/seeds.c', 'membership/rekey.c', 'membership/rotated.c', 'membership/self.c',
         'overlay/nearby.c', 'overlay/neighbours.c', 'overlay/neighbours_frames.c', 'overlay/scout.c',
         'overlay/subs.c',
         'broadcast/root_choice.c', 'broadcast/missing.c', 'broadcast/origins.c', 'broadcast/overlay.c', 'broadcast/relay.c', 'broadcast/broadcast.c',

@@ -101,6 +101,7 @@ void native_check_heal_flows(struct exchange *x);
 void native_conflicts(struct exchange *x);
 void native_data(struct exchange *x);
 void native_secrets(struct exchange *x);
+void native_rotation(struct exchange *x);
 void native_drop_secret(struct exchange *x);
 void native_residency(struct exchange *x);
 void native_bridges(struct exchange *x);

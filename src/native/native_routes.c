@@ -70,6 +70,7 @@ static const struct route routes[] = {
     {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/realms/:", native_drop_realm},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/realms/:/takeover", native_take_realm},
     {METHOD_GET, ROUTE_READS, "/api/v1/secrets", native_secrets},
+    {METHOD_GET, ROUTE_READS, "/api/v1/rotation", native_rotation},
     {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/secrets/:", native_drop_secret},
     {METHOD_GET, ROUTE_READS, "/api/v1/flags", native_flags},
     {METHOD_PUT, ROUTE_CHANGES, "/api/v1/flags", native_put_flags},

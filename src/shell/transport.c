@@ -20,11 +20,12 @@
 #define REBIND_US   (50 * KITH_MS)  /* a closed socket's port is free soon after */
 #define GATEWAY_US  (5 * KITH_SEC)  /* what has its port may end */
 #define REVOKE_US   (500 * KITH_MS) /* what was just published, the revocation too, gets out */
+#define QUIET_US    (3 * KITH_SEC)  /* with a new ring key: others get theirs a moment later */
 #define EXIT_LINGER 200             /* ms that libzmq may use for what was handed to it last */
 
 struct transport {
     void *ctx;
-    char *ways[TRANSPORT_WAYS_MAX];
+    const char *ways[TRANSPORT_WAYS_MAX]; /* owned */
     size_t ways_n;
     char *ipc;
     struct curve keys;
@@ -39,7 +40,7 @@ struct transport {
     struct routes *routes;
     struct hourly *hourly;
     struct bypass bypass;
-    kith_time tick_us, rebind_us;
+    kith_time tick_us, rebind_us, quiet_us;
     unsigned rebinds; /* bits of sockets that rebind_us is for */
     uint64_t dropped_replies, refused;
 };
@@ -50,8 +51,9 @@ static void on_refused(void *arg, const char *address, const char *why)
 {
     struct transport *t = arg;
     uint64_t before;
+    kith_time now_us = clock_now_us();
     t->refused++;
-    if (!hourly_say(t->hourly, address, why, clock_now_us(), &before))
+    if (now_us < t->quiet_us || !hourly_say(t->hourly, address, why, now_us, &before))
         return;
     if (before == 0)
         log_line(LOG_WARN_, "no connection with %s: %s", address, why);
@@ -119,7 +121,7 @@ void transport_free(struct transport *t)
     routes_free(t->routes);
     hourly_free(t->hourly);
     for (size_t i = 0; i < t->ways_n; i++)
-        mem_free(t->ways[i]);
+        mem_free((void *)(uintptr_t)t->ways[i]);
     mem_free(t->ipc);
     mem_free(t);
 }
@@ -135,17 +137,12 @@ static int bind_socket(struct transport *t, enum socket_role which, const char *
     return 1;
 }
 
-static const char *const *ways_of(const struct transport *t)
-{
-    return (const char *const *)t->ways;
-}
-
 static const enum socket_role outer_sockets[] = {SOCKET_PROBE, SOCKET_BULK, SOCKET_SUB};
 
 static int bind_all(struct transport *t)
 {
     for (size_t i = 0; i < sizeof outer_sockets / sizeof *outer_sockets; i++)
-        if (bind_socket(t, outer_sockets[i], ways_of(t), t->ways_n) != 0)
+        if (bind_socket(t, outer_sockets[i], t->ways, t->ways_n) != 0)
             return 1;
     return 0;
 }
@@ -197,8 +194,8 @@ static void rebind(struct transport *t, kith_time now_us)
     t->rebind_us = KITH_NEVER;
     for (size_t i = 0; i < sizeof outer_sockets / sizeof *outer_sockets; i++) {
         unsigned socket = 1u << outer_sockets[i];
-        if ((due & socket) && server_sockets_bind(&t->sockets, outer_sockets[i], ways_of(t),
-                                                  t->ways_n, &t->keys) != 0)
+        if ((due & socket) &&
+            server_sockets_bind(&t->sockets, outer_sockets[i], t->ways, t->ways_n, &t->keys) != 0)
             rebind_at(t, socket, now_us + REBIND_US);
     }
     if ((due & 1u << SOCKET_GATEWAY) && !key32_is_zero(&t->gateway))
@@ -265,7 +262,8 @@ int transport_ring(struct transport *t, const struct effect_ring *ring)
         return 0;
     if (first)
         return bind_all(t);
-    rebind_at(t, ~0u, clock_now_us());
+    t->quiet_us = clock_now_us() + QUIET_US;
+    rebind_at(t, ~(1u << SOCKET_GATEWAY), clock_now_us());
     return 0;
 }
 

@@ -59,6 +59,7 @@ struct members;
 #define FEATURE_SECRETS  3 /* secrets, tables secret and sealing_key */
 #define FEATURE_ROLES    3 /* tables role, token, login and app_token, ${token} */
 #define FEATURE_HEALTH   3 /* startup, liveness, on_loss, message get_health, table past_edges */
+#define FEATURE_ROTATION 3 /* new keys of ring and issuer, tables rotation and rotated */
 #define FEATURE_REALMS   3 /* table realm */
 #define FEATURE_BATCHES  3 /* tables batch and decision, the commands rename and collect */
 #define FEATURE_CROSSING 3 /* topic_message.abroad */

@@ -6,6 +6,7 @@
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/graph.h"
+#include "wire/gen/rotation.h"
 #include "wire/gen/secret.h"
 
 #include <assert.h>
@@ -53,6 +54,8 @@ static const struct table_law laws[] = {
     [TABLE_ID_SECRET] = {&secret_row_struct, RULE_MAJOR, false, 1, 64},
     [TABLE_ID_SEALING_KEY] = {&sealing_key_row_struct, RULE_STAMP, false, 65, 65},
     [TABLE_ID_PAST_EDGES] = {&past_edges_row_struct, RULE_STAMP, false, 16, 16},
+    [TABLE_ID_ROTATION] = {/* by key */ NULL, RULE_MAJOR, false, 1, 32},
+    [TABLE_ID_ROTATED] = {&rotated_row_struct, RULE_OWN, false, 16, 16},
     [TABLE_ID_TRIAL] = {&trial_row_struct, RULE_STAMP, false, 16, 16},
     [TABLE_ID_FLAG] = {/* by key */ NULL, RULE_MAJOR, false, 1, STATE_KEY_MAX},
     [TABLE_ID_FLAG_TALLY] = {&flag_tally_row_struct, RULE_OWN, false, 17, 79},

@@ -42,6 +42,8 @@ struct incoming {
 struct ring_keys {
     struct key32 issuer; /* public */
     struct key32 secret; /* of the ring */
+    /* These two are the first keys, and stay. After a rotation: the public key that hosts answer with; else zero. */
+    struct key32 latest;
 };
 
 struct turn {

@@ -328,6 +328,7 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_RESIDENCY:
     case WIRE_GET_REALMS:
     case WIRE_GET_SECRETS:
+    case WIRE_GET_ROTATION:
     case WIRE_GET_ALERT_RULES:
     case WIRE_GET_SILENCES:
     case WIRE_GET_HEALS:
@@ -345,6 +346,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     switch (kind) {
     case WIRE_HELLO:
     case WIRE_BEARING:
+    case WIRE_RING_NEWS: /* it proves itself */
         return AUTHORITY_HELLO;
     case WIRE_FORWARD:
         return AUTHORITY_FORWARD;
@@ -406,6 +408,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_LEAVE:
         return AUTHORITY_MEMBER;
     case WIRE_FORGET:
+    case WIRE_PUT_ROTATION:
         return AUTHORITY_FORGET;
     case WIRE_PUBLISH:
         return AUTHORITY_PUBLISH;

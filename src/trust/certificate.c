@@ -14,6 +14,8 @@ static const char *const problem_texts[] = {
     [CERTIFICATE_SUBJECT_SIGNATURE] =
         "the certificate was altered: it is not signed by its token's key",
     [CERTIFICATE_KEY] = "the certificate's key is not usable",
+    [CERTIFICATE_ROTATED] =
+        "the token was made before the cluster's keys were rotated: make a new one with `kith token new`",
     [CERTIFICATE_EXPIRED] =
         "the token has expired: make a new one with `kith token new`, and compare the clocks",
 };
@@ -49,6 +51,7 @@ void certificate_make(struct buf *out, const struct token *token, const struct g
                        &(struct certificate){
                            .subject = {buf_bytes(&body), bytes_of(signature, sizeof(signature))},
                            .grant = token->grant,
+                           .endorsement = token->endorsement,
                        });
     buf_deinit(&body);
 }
@@ -106,6 +109,9 @@ static int check(struct certificate_facts *ret, const struct certificate *c,
         return CERTIFICATE_SUBJECT_SIGNATURE;
     if (keys_curve_public(&ret->curve, &body->key))
         return CERTIFICATE_KEY;
+    if (!key32_is_zero(&trust->endorser) &&
+        !keys_verify(c->endorsement, TOKEN_ENDORSE_CONTEXT, c->grant.body, &trust->endorser))
+        return CERTIFICATE_ROTATED;
     return wall_ms > grant->expires_ms && wall_ms != CERTIFICATE_ANY_TIME ? CERTIFICATE_EXPIRED : 0;
 }
 

@@ -31,6 +31,7 @@ enum certificate_problem {
     CERTIFICATE_ROLES,             /* a role that the token does not grant */
     CERTIFICATE_SUBJECT_SIGNATURE, /* not signed by the token's key */
     CERTIFICATE_KEY,               /* its key is no usable Ed25519 key */
+    CERTIFICATE_ROTATED,           /* its grant is not endorsed by the cluster's latest issuer */
     CERTIFICATE_EXPIRED,           /* the token's time was over at wall_ms */
 };
 
@@ -54,6 +55,7 @@ struct certificate_trust {
     struct ulid cluster;
     struct key32 issuers[CERTIFICATE_ISSUERS_MAX];
     uint32_t issuers_n;
+    struct key32 endorser; /* the latest issuer after a rotation (rotation.h); else zero */
 };
 
 struct certificate_facts {

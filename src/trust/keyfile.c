@@ -72,5 +72,9 @@ int keyfile_read_cluster(struct cluster_keys *ret, struct bytes text, struct are
         return KEYFILE_BAD;
     forget(content, &ret->issuer_seed);
     forget(content, &ret->ring_secret);
+    if (ret->rotations_n) {
+        forget(content, &ret->latest_issuer_seed);
+        forget(content, &ret->latest_ring_secret);
+    }
     return 0;
 }

@@ -30,11 +30,24 @@ const char *token_problem_text(int problem)
     return "?";
 }
 
+/* A founder has nobody to ask for the ring's latest secret. */
+static void tell_founder(struct buf *out, const struct token_request *r)
+{
+    struct curve_pair to;
+
+    if (r->rotations.n == 0 || key32_is_zero(&r->ring_secret))
+        return;
+    keys_curve_pair_from_secret(&to, &r->seed);
+    (void)rotation_tell(out, r->rotations, /* revoked= */ (struct bytes){0}, &r->latest_ring_secret,
+                        &to.public_key);
+    keys_wipe(&to, sizeof(to));
+}
+
 void token_make(struct buf *out, const struct token_request *r)
 {
     struct sign_pair own;
-    struct buf body = {0};
-    uint8_t signature[KEYS_SIGNATURE_BYTES];
+    struct buf body = {0}, rotated = {0};
+    uint8_t signature[KEYS_SIGNATURE_BYTES], endorsement[KEYS_SIGNATURE_BYTES];
 
     keys_sign_pair(&own, &r->seed);
     grant_encode(&body, &(struct grant){
@@ -49,16 +62,24 @@ void token_make(struct buf *out, const struct token_request *r)
                             .expires_ms = r->expires_ms,
                         });
     keys_sign(signature, TOKEN_GRANT_CONTEXT, buf_bytes(&body), r->issuer);
-    token_encode(out, &(struct token){
-                          .grant = {buf_bytes(&body), bytes_of(signature, sizeof(signature))},
-                          .secret = r->seed,
-                          .ring_public = r->ring_public,
-                          .ring_secret = r->ring_secret,
-                          .seeds = r->seeds,
-                          .seeds_n = r->seeds_n,
-                      });
+    if (r->rotations.n)
+        keys_sign(endorsement, TOKEN_ENDORSE_CONTEXT, buf_bytes(&body), r->latest_issuer);
+    tell_founder(&rotated, r);
+    token_encode(out,
+                 &(struct token){
+                     .grant = {buf_bytes(&body), bytes_of(signature, sizeof(signature))},
+                     .secret = r->seed,
+                     .ring_public = r->ring_public,
+                     .ring_secret = r->ring_secret,
+                     .seeds = r->seeds,
+                     .seeds_n = r->seeds_n,
+                     .rotation = r->rotations.n,
+                     .endorsement = bytes_of(endorsement, r->rotations.n ? sizeof(endorsement) : 0),
+                     .rotated = buf_bytes(&rotated),
+                 });
     keys_wipe(&own, sizeof(own));
     buf_deinit(&body);
+    buf_deinit(&rotated);
 }
 
 void token_to_text(struct buf *out, struct bytes encoded)

@@ -11,11 +11,12 @@
  *
  * struct token, struct grant and their codecs are generated from proto/trust.toml.
  */
-#include "trust/keys.h"
+#include "trust/rotation.h"
 #include "wire/gen/trust.h"
 
-#define TOKEN_LABEL         "KITH TOKEN"
-#define TOKEN_GRANT_CONTEXT "kith grant"
+#define TOKEN_LABEL           "KITH TOKEN"
+#define TOKEN_GRANT_CONTEXT   "kith grant"
+#define TOKEN_ENDORSE_CONTEXT "kith endorsement"
 
 enum token_problem {
     TOKEN_TEXT = 1,  /* no BEGIN and END line of a token, or no base64 between them */
@@ -42,6 +43,10 @@ struct token_request {
     struct key32 ring_secret; /* a founder's; else zero */
     const struct bytes *seeds;
     uint32_t seeds_n;
+    /* After a rotation: `issuer` and `ring_secret` are the first ones, and `ring_public` is the latest. */
+    struct rotations rotations;
+    const struct sign_pair *latest_issuer;
+    struct key32 latest_ring_secret;
 };
 
 /* Appends the encoded token. The request is the operator's own: its bounds are asserted. */

@@ -384,6 +384,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_WHY, .columns = &why_columns, .text = "lines"},
     {.kind = WIRE_EVENTS, .list = "events", .columns = &event_columns},
     {.kind = WIRE_CONFLICT_LIST, .list = "conflicts", .columns = &conflict_columns},
+    {.kind = WIRE_ROTATION_INFO, .columns = &rotation_columns},
     {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
     {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},
     {.kind = WIRE_FLAG_LIST, .list = "flags", .columns = &flag_columns},

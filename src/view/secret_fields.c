@@ -1,5 +1,6 @@
 #include "view/secret_fields.h"
 
+#include "wire/gen/rotation.h"
 #include "wire/gen/secret.h"
 
 static const struct column secret_items[] = {
@@ -10,3 +11,11 @@ static const struct column secret_items[] = {
     {.name = "services", .title = "USED BY", .field = "services"},
 };
 COLUMNS(secret, secret_info);
+
+static const struct column rotation_items[] = {
+    {.name = "rotations", .title = "ROTATIONS", .field = "number"},
+    {.name = "latest", .title = "LATEST", .field = "made_ms", .as = COLUMN_TIME},
+    {.name = "hosts", .title = "HOSTS WITH THESE KEYS", .field = "hosts"},
+    {.name = "behind", .title = "BEHIND", .field = "behind"},
+};
+COLUMNS(rotation, rotation_info);

@@ -1,8 +1,8 @@
 #ifndef KITH_VIEW_SECRET_FIELDS_H
 #define KITH_VIEW_SECRET_FIELDS_H
-/* What people see of secrets. */
+/* What people see of secrets, and of the cluster's keys. */
 #include "view/column.h"
 
-extern const struct columns secret_columns;
+extern const struct columns secret_columns, rotation_columns;
 
 #endif

@@ -719,6 +719,7 @@ def the_rest_of_the_document_was_asked(cluster):
     expect("no bridge for it", call(peer, "PUT", "/realms/shop", {"bridge": "eu", "keys": ["shop/"]})[0], 409)
     expect("no residency rules", get(peer, "/residency"), [])
     expect("no secrets", get(peer, "/secrets"), [])
+    expect("no keys to be rotated", call(peer, "GET", "/rotation")[0], 409)
     expect("none to be removed", call(peer, "DELETE", "/secrets/password")[0], 404)
     expect("no jobs", get(peer, "/jobs"), [])
     expect("no job", call(peer, "GET", "/jobs/web")[0], 409)

@@ -10,6 +10,23 @@
 
 #define NOW_MS INT64_C(1790000000000)
 
+/* Anybody may send these, and nobody can sign for this issuer. */
+static void rotations(struct bytes encoded, struct arena *mem)
+{
+    struct ring_news news;
+    struct wire_error err;
+    struct curve_pair own = {0}, ring;
+
+    if (ring_news_decode(&news, encoded, mem, &err) != 0)
+        return;
+    struct rotations told = {news.rotations, news.rotations_n};
+    struct ulid cluster = rotation_at(told, 1).cluster;
+    int problem = rotation_check(told, (struct rotations){0}, &cluster, &(struct key32){{9}});
+
+    assert(problem != 0);
+    (void)rotation_open(&ring, &news, &own);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void files(struct bytes text, struct arena *mem)
@@ -63,6 +80,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         files(in, &mem);
     else if (data[0] == 'c')
         certificates(in, &mem);
+    else if (data[0] == 'r')
+        rotations(in, &mem);
     else
         (void)token_open(&token, &grant, in, NOW_MS, &mem);
     arena_deinit(&mem);

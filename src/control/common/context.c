@@ -100,6 +100,10 @@ void context_place(struct context *c, const struct turn *t)
     struct curve_pair ring;
 
     c->place.cluster = t->post->cluster;
+    if (t->ring && !key32_is_zero(&t->ring->latest)) {
+        c->place.ring_public = t->ring->latest;
+        return;
+    }
     if (!t->ring || key32_compare(&c->place_ring, &t->ring->secret) == 0)
         return;
     c->place_ring = t->ring->secret;

@@ -72,8 +72,8 @@ static uint32_t count_secrets(const struct turn *t)
     return n;
 }
 
-static void list(const struct context *c, struct turn *t, const struct incoming *in,
-                 struct arena *mem)
+static void list(const struct sealing *s, const struct context *c, struct turn *t,
+                 const struct incoming *in, struct arena *mem)
 {
     struct secret_info *all = arena_array(mem, count_secrets(t), sizeof(*all));
     struct secret_list says = {.secrets = all, .seal_to = c->own_key.public_key};
@@ -91,13 +91,14 @@ static void list(const struct context *c, struct turn *t, const struct incoming 
 
         for (uint32_t k = 0; k < users.n; k++)
             names[k] = users.names[k];
-        all[says.secrets_n++] =
-            (struct secret_info){.name = row.key,
-                                 .set_ms = secret.set_ms,
-                                 .set_by = secret.set_by,
-                                 .services = names,
-                                 .services_n = users.n,
-                                 .hosts = count_holders(&last, c, t, &secret.sealed_to)};
+        all[says.secrets_n++] = (struct secret_info){
+            .name = row.key,
+            .set_ms = secret.set_ms,
+            .set_by = secret.set_by,
+            .services = names,
+            .services_n = users.n,
+            .hosts = s->insecure ? (uint32_t)members_alive(c->catalog.members)
+                                 : count_holders(&last, c, t, &secret.sealed_to)};
     }
     secret_list_encode(&out, &says);
     reply_send(t, in, WIRE_SECRET_LIST, &out);
@@ -106,11 +107,11 @@ static void list(const struct context *c, struct turn *t, const struct incoming 
 
 /* ---- set and rm ---- */
 
-static void answer(struct turn *t, const struct incoming *in, int written, const struct done *says)
+static void answer(struct turn *t, const struct incoming *in, int written, const struct buf *text)
 {
     struct buf out = {0};
 
-    done_encode(&out, says);
+    done_encode(&out, &(struct done){.text = buf_bytes(text)});
     if (written != 0)
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   "this peer cannot write now (is its clock right?): ask another");
@@ -155,12 +156,10 @@ static void set(const struct sealing *s, const struct context *c, struct turn *t
         buf_str(&text, "; instances that run keep the former value until `kith restart`: ");
         print_users(&text, &users);
     }
-    struct done says = {.text = buf_bytes(&text)};
-
     if (s->insecure)
-        says.warning = bytes_str("this cluster runs with --insecure and has no keys, so anybody "
-                                 "who can read its registry can open its secrets");
-    answer(t, in, sealing_put(c, t, request->name, secret, &key), &says);
+        buf_str(&text, ". This cluster runs with --insecure and has no keys, so anybody who can "
+                       "read its registry can open its secrets");
+    answer(t, in, sealing_put(c, t, request->name, secret, &key), &text);
     keys_wipe(&key, sizeof(key));
     buf_deinit(&text);
 }
@@ -183,7 +182,7 @@ static void drop(const struct context *c, struct turn *t, const struct incoming 
                   BYTES_ARG(name), buf_cstr(&text));
     } else {
         buf_printf(&text, "the secret " BYTES_FMT " is removed", BYTES_ARG(name));
-        answer(t, in, sealing_delete(t, name), &(struct done){.text = buf_bytes(&text)});
+        answer(t, in, sealing_delete(t, name), &text);
     }
     buf_deinit(&text);
 }
@@ -198,7 +197,7 @@ void secret_request(const struct sealing *s, const struct context *c, struct tur
     uint32_t kind = in->envelope->kind;
 
     if (kind == WIRE_GET_SECRETS)
-        list(c, t, in, &mem);
+        list(s, c, t, in, &mem);
     else if (kind == WIRE_PUT_SECRET && put_secret_decode(&put, in->payload, &mem, &err) == 0)
         set(s, c, t, in, &put);
     else if (kind == WIRE_DROP_SECRET && drop_secret_decode(&rm, in->payload, &mem, &err) == 0)

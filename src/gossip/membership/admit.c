@@ -53,11 +53,12 @@ struct admit {
     struct ring_keys ring;
 };
 
-struct admit *admit_new(struct core *core)
+struct admit *admit_new(struct core *core, const struct rotated *rotated)
 {
     struct admit *a = mem_alloc(sizeof(*a));
     a->core = core;
     a->hello.core = core;
+    a->hello.rotated = rotated;
     return a;
 }
 
@@ -92,8 +93,9 @@ void admit_ring(struct admit *a, const struct key32 *ring_public, const struct k
     a->ring.secret = *ring_secret;
 }
 
-const struct ring_keys *admit_ring_keys(const struct admit *a)
+const struct ring_keys *admit_ring_keys(struct admit *a)
 {
+    a->ring.latest = a->hello.rotated->ring.public_key;
     return &a->ring;
 }
 
@@ -287,9 +289,13 @@ static bool by_key(struct admit *a, struct turn *t, const struct event_frame *f,
     struct ulid_text text = ulid_text(&e->sender);
 
     if (e->kind == WIRE_HELLO) {
-        a->sender.revoked = k && k->revoked;
+        a->sender.revoked = (k && k->revoked) || rotated_excludes(a->hello.rotated, &f->key);
         a->sender.admitted = k && !k->revoked && ulid_equal(&k->id, &e->sender);
         a->sender.person = a->sender.admitted && k->kind != PRINCIPAL_KIND_NODE;
+        ret->kind = PRINCIPAL_KIND_NOBODY;
+        return true;
+    }
+    if (e->kind == WIRE_RING_NEWS) { /* its sender may have joined while this peer was away */
         ret->kind = PRINCIPAL_KIND_NOBODY;
         return true;
     }

@@ -4,7 +4,8 @@
  * Who is behind a frame, and who is let in.
  *
  * Admission rows say which CURVE key belongs to which node, operator or client. A frame's sender is the
- * id its key was admitted for; from a key that is not admitted only `hello` is read, at a bounded rate.
+ * id its key was admitted for; from a key that is not admitted only `hello` and `ring_news` are read, at a
+ * bounded rate.
  * On its own outgoing connections no key comes with a frame: whoever answers there has proved that it
  * holds the ring's secret, so it is a member; on a SUB it must be the member whose PUB was connected to.
  * With `insecure` the envelope's sender is believed.
@@ -14,6 +15,7 @@
  */
 #include "base/token_bucket.h"
 #include "gossip/common/core.h"
+#include "gossip/membership/rotated.h"
 #include "trust/certificate.h"
 
 /* Hellos read a second, and at once after a quiet time: of one key, and in all. A hello that is not
@@ -30,7 +32,8 @@
 
 struct admit;
 
-struct admit *admit_new(struct core *core);
+/* Both are borrowed. */
+struct admit *admit_new(struct core *core, const struct rotated *rotated);
 void admit_free(struct admit *a);
 
 /* What certificates are checked against, and what is handed to those let in. */
@@ -38,7 +41,7 @@ void admit_trust(struct admit *a, const struct ulid *cluster, const struct key32
 void admit_ring(struct admit *a, const struct key32 *ring_public, const struct key32 *ring_secret);
 
 /* Both, for other clusters to see; borrowed, and kept as they are. */
-const struct ring_keys *admit_ring_keys(const struct admit *a);
+const struct ring_keys *admit_ring_keys(struct admit *a);
 
 /* Writes its own admission row if there is none. */
 void admit_self(struct admit *a, struct turn *t, const struct admission_row *row);

@@ -45,8 +45,11 @@ static size_t gather(struct turn *t, enum table_id table, struct bytes *records,
 
 /* It hears that it is in, and of the others, when all that is on disk here. The ring's secret and the rows
  * are for nodes: people ask for what they want to see. */
-static void welcome(struct hello_context *h, struct turn *t, const struct incoming *in, bool node)
+static void welcome(struct hello_context *h, struct turn *t, const struct incoming *in,
+                    const struct key32 *key, bool node)
 {
+    bool is_rotated = h->rotated->chain.n > 0;
+    struct buf news = {0};
     struct bytes *records = mem_alloc(HELLO_ROWS_MAX * sizeof(*records));
     size_t room = HELLO_ROWS_BYTES;
     size_t n = 0;
@@ -57,10 +60,13 @@ static void welcome(struct hello_context *h, struct turn *t, const struct incomi
         n = gather(t, TABLE_ID_MEMBER, records, n, &room);
         n = gather(t, TABLE_ID_VERDICT, records, n, &room);
     }
+    if (node && is_rotated)
+        (void)rotated_tell(&news, h->rotated, t->state, key);
 
     struct hello_ok ok = {
         .cluster = t->post->cluster,
-        .ring_public = h->ring_public,
+        .ring_public = is_rotated ? h->rotated->ring.public_key : h->ring_public,
+        .rotated = buf_bytes(&news),
         .ring_secret = node ? h->ring_secret : (struct key32){{0}},
         .rows = records,
         .rows_n = (uint32_t)n,
@@ -76,6 +82,7 @@ static void welcome(struct hello_context *h, struct turn *t, const struct incomi
         newcomers_add(&h->core->guests, t->now_us, in->route, token);
     keys_wipe(payload.data, payload.len);
     buf_deinit(&payload);
+    buf_deinit(&news);
     mem_free(records);
 }
 
@@ -100,23 +107,26 @@ static void admit(struct hello_context *h, struct turn *t, const struct incoming
     h->core->counts.hellos_admitted++;
     effect_log(t->out, LOG_INFO_, "admitted %s " BYTES_FMT ", which is at " BYTES_FMT,
                principal_kind_name(row.kind), BYTES_ARG(row.name), BYTES_ARG(in->from));
-    welcome(h, t, in, row.kind == PRINCIPAL_KIND_NODE);
+    welcome(h, t, in, &facts->curve, row.kind == PRINCIPAL_KIND_NODE);
 }
 
 static void check(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
                   const struct incoming *in, const struct hello *hello, struct arena *mem)
 {
     struct certificate_facts facts;
-    /* Whoever is in stays in when its token is over. */
+    /* Whoever is in stays in when its token is over, and when the issuer is another. */
+    struct certificate_trust trust = h->trust;
+    if (!sender->admitted)
+        trust.endorser = h->rotated->issuer;
     int64_t at = sender->admitted ? CERTIFICATE_ANY_TIME : t->wall_us / KITH_MS;
-    int problem = certificate_verify(&facts, hello->certificate, &h->trust, at, mem);
+    int problem = certificate_verify(&facts, hello->certificate, &trust, at, mem);
     if (problem != 0)
         refuse(h, t, in, certificate_problem_text(problem), true);
     else if (!keys_equal(&facts.curve, &sender->key) ||
              !ulid_equal(&facts.body.id, &in->envelope->sender))
         refuse(h, t, in, "the certificate is not that of the key that sent it", true);
     else if (sender->admitted)
-        welcome(h, t, in, facts.body.kind == PRINCIPAL_KIND_NODE);
+        welcome(h, t, in, &sender->key, facts.body.kind == PRINCIPAL_KIND_NODE);
     else
         admit(h, t, in, hello->certificate, &facts);
 }
@@ -129,7 +139,7 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
         return;
     if (sender
             ->person) { /* nothing to check, next to nothing to send: no dearer than any request of theirs */
-        welcome(h, t, in, /* node= */ false);
+        welcome(h, t, in, &sender->key, /* node= */ false);
         return;
     }
     /* Without keys all share one bucket, which only loopback can fill. */
@@ -147,7 +157,7 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
         refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
     else if (h->core->insecure)
-        welcome(h, t, in, /* node= */ true);
+        welcome(h, t, in, &sender->key, /* node= */ true);
     else if (sender->revoked)
         refuse(h, t, in,
                "this key was revoked: the host needs an empty data folder and a new token", true);

@@ -6,6 +6,7 @@
  */
 #include "base/token_bucket.h"
 #include "gossip/common/core.h"
+#include "gossip/membership/rotated.h"
 #include "trust/certificate.h"
 
 /* Keys share a bucket when their first bytes are alike: a table of fixed size, and at worst a wait. */
@@ -18,7 +19,8 @@
 struct hello_context {
     struct core *core;
     struct certificate_trust trust;
-    struct key32 ring_public, ring_secret;
+    struct key32 ring_public, ring_secret; /* the first ones */
+    const struct rotated *rotated;
     struct token_bucket all, by_key[HELLO_BUCKETS];
 };
 

@@ -15,6 +15,7 @@ static const struct ulid insecure_cluster = {"\0insecure  kith"};
 struct joiner {
     struct core *core;
     struct admit *admit;
+    struct rekey *rekey;
     struct self *self;
     struct seeds seeds;
     struct buf certificate; /* encoded; empty: none was to be had */
@@ -28,11 +29,13 @@ struct joiner {
     kith_time alone_us; /* no seed has answered since the start: to be said then */
 };
 
-struct joiner *joiner_new(struct core *core, struct admit *admit, struct self *self)
+struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
+                          struct self *self)
 {
     struct joiner *j = mem_alloc(sizeof(*j));
     j->core = core;
     j->admit = admit;
+    j->rekey = rekey;
     j->self = self;
     return j;
 }
@@ -73,14 +76,17 @@ static void store_key(struct turn *t, const char *name, const struct key32 *key)
     state_put_local(t->state, bytes_str(name), bytes_of(key->b, sizeof(key->b)));
 }
 
-static void ring_effect(struct turn *t, const struct key32 *public_key, const struct key32 *secret,
-                        uint64_t wait)
+/* Enough to connect, not to bind. */
+static void know_ring(struct turn *t, const struct key32 *public_key)
 {
-    struct effect effect = {.kind = EFFECT_RING, .wait = wait};
-    effect.ring.ring_public = *public_key;
-    if (secret)
-        effect.ring.ring_secret = *secret;
+    struct effect effect = {.kind = EFFECT_RING, .ring.ring_public = *public_key};
     effects_add(t->out, &effect);
+}
+
+static void trust(struct joiner *j, const struct ulid *cluster, const struct key32 *issuer)
+{
+    admit_trust(j->admit, cluster, issuer);
+    rekey_trust(j->rekey, issuer);
 }
 
 static void set_cluster(struct turn *t, const struct ulid *cluster)
@@ -95,14 +101,21 @@ static void enter(struct joiner *j, struct turn *t, const struct key32 *ring_sec
     store_key(t, "ring/public", &j->ring_public);
     store_key(t, "ring/secret", ring_secret);
     admit_ring(j->admit, &j->ring_public, ring_secret);
-    ring_effect(t, &j->ring_public, ring_secret, state_token(t->state));
+    rekey_enter(j->rekey, t, &(struct curve_pair){j->ring_public, *ring_secret},
+                state_token(t->state));
     j->core->member = true;
 }
 
 /* In by itself: with no one to check it, its own certificate is taken as its own peers will take it. */
-static void found(struct joiner *j, struct turn *t, const struct key32 *ring_secret)
+static void found(struct joiner *j, struct turn *t, const struct token *token)
 {
-    enter(j, t, ring_secret);
+    struct curve_pair with;
+    if (token->rotated.len > 0) {
+        keys_curve_pair_from_secret(&with, &token->secret);
+        rekey_hear(j->rekey, t, token->rotated, &with);
+        keys_wipe(&with, sizeof(with));
+    }
+    enter(j, t, &token->ring_secret);
     struct admission_row row = {
         .id = j->core->self,
         .kind = PRINCIPAL_KIND_NODE,
@@ -123,21 +136,35 @@ bool joiner_is_in(const struct event_start *start)
            local(start, "cluster/id").len == sizeof(struct ulid);
 }
 
+/* The keys were rotated while this peer was away, and it is given a host's token of after that. */
+static bool has_later_token(const struct event_start *start)
+{
+    struct token token;
+    struct grant grant;
+    struct arena mem = {0};
+    bool has = start->token.len > 0 &&
+               token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) == 0 &&
+               grant.kind == PRINCIPAL_KIND_NODE && token.rotation > rotated_stored(start) &&
+               bytes_equal(ulid_bytes(&grant.cluster), local(start, "cluster/id"));
+    arena_deinit(&mem);
+    return has;
+}
+
 /* With the keys that a former run stored. */
 static bool start_stored(struct joiner *j, struct turn *t, const struct event_start *start)
 {
     struct key32 issuer, secret;
     struct ulid id;
-    if (!joiner_is_in(start))
+    if (!joiner_is_in(start) || has_later_token(start))
         return false;
     (void)local_key(start, "ring/public", &j->ring_public);
     (void)local_key(start, "ring/secret", &secret);
     (void)local_key(start, "ring/issuer", &issuer);
     memcpy(id.b, local(start, "cluster/id").data, sizeof(id.b));
     set_cluster(t, &id);
-    admit_trust(j->admit, &id, &issuer);
+    trust(j, &id, &issuer);
     admit_ring(j->admit, &j->ring_public, &secret);
-    ring_effect(t, &j->ring_public, &secret, /* wait= */ 0);
+    rekey_enter(j->rekey, t, &(struct curve_pair){j->ring_public, secret}, /* wait= */ 0);
     struct bytes certificate = local(start, "ring/certificate");
     buf_append(&j->certificate, certificate.data, certificate.len);
     j->can_ask = certificate.len > 0;
@@ -220,21 +247,20 @@ static void start_token(struct joiner *j, struct turn *t, const struct event_sta
         j->ring_public = token.ring_public;
         j->can_ask = true;
         set_cluster(t, &grant.cluster);
-        admit_trust(j->admit, &grant.cluster, &grant.issuer);
+        trust(j, &grant.cluster, &grant.issuer);
         state_put_local(t->state, bytes_str("cluster/id"), ulid_bytes(&grant.cluster));
         store_key(t, "ring/issuer", &grant.issuer);
         state_put_local(t->state, bytes_str("ring/certificate"), buf_bytes(&j->certificate));
         if (key32_is_zero(&token.ring_secret))
-            ring_effect(t, &j->ring_public, /* secret= */ NULL, /* wait= */ 0);
+            know_ring(t, &j->ring_public);
         else
-            found(j, t, &token.ring_secret);
+            found(j, t, &token);
         keep_seeds(j, t, &token);
     }
     arena_deinit(&mem);
 }
 
-/* It began again, and holds nothing but where others were: nobody is known well enough to be talked to without a
- * hello. */
+/* It began again, or has former keys, and knows where others were: nobody can be talked to without a hello. */
 static void seek_members(struct joiner *j, struct turn *t)
 {
     const struct member *m = members_first(j->core->members);
@@ -271,7 +297,7 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
     }
     for (uint32_t i = 0; i < start->seeds_n; i++)
         (void)seeds_add(&j->seeds, t->now_us, start->seeds[i]);
-    if (j->core->anew != 0)
+    if (j->core->anew != 0 || !j->core->member)
         seek_members(j, t);
     seeds_stagger(&j->seeds, t->now_us, t->rng);
     bool may_wait = j->can_ask && (j->seeds.n > 0 || !j->core->member);
@@ -320,9 +346,11 @@ static void accepted(struct joiner *j, struct turn *t, const struct incoming *in
                            err.why);
     } else if (seed && ulid_equal(&ok.cluster, &t->post->cluster)) {
         seeds_answered(seed, t->now_us, &in->who.id);
+        rekey_hear(j->rekey, t, ok.rotated, /* with= */ NULL);
         if (!j->core->member) {
-            secret_missing =
-                key32_is_zero(&ok.ring_secret) || !keys_equal(&ok.ring_public, &j->ring_public);
+            const struct key32 *ring =
+                ok.rotated.len > 0 ? &rekey_known(j->rekey)->ring.public_key : &j->ring_public;
+            secret_missing = key32_is_zero(&ok.ring_secret) || !keys_equal(&ok.ring_public, ring);
             if (!secret_missing)
                 enter(j, t, &ok.ring_secret);
         }
@@ -371,7 +399,7 @@ static void say_alone(struct joiner *j, struct turn *t)
     if (members_alive(j->core->members) <= 1 && seeds_silent(&j->seeds, &names))
         effect_log(t->out, LOG_WARN_,
                    "%s: none of the seeds answers (%s); does kithd run there, and does a firewall "
-                   "let its ports through?",
+                   "let its ports through? After `kith cluster rotate` it may need a new token",
                    j->core->member ? "this host is alone" : "cannot join yet", buf_cstr(&names));
     else if (!j->core->member && seeds_are_all(&j->seeds, &j->core->self))
         effect_log(t->out, LOG_WARN_,

@@ -7,9 +7,11 @@
  * of one. Others say hello to all their seeds, with the certificate that they made from their token, until
  * one answers with the ring's secret half and the members. What was learnt is on disk before it is used.
  * Those who are in go on asking seeds at which no live member answers (seeds.h).
+ * One that is given a token with later keys than it has stored asks to be let in again, and keeps all else (rekey.h).
  */
 #include "gossip/common/core.h"
 #include "gossip/membership/admit.h"
+#include "gossip/membership/rekey.h"
 #include "gossip/membership/self.h"
 
 #define JOINER_SEEK  16              /* members that are seeds for one that began again */
@@ -20,7 +22,8 @@ struct joiner;
 /* What a former run stored is enough to be in: no token is needed. */
 bool joiner_is_in(const struct event_start *start);
 
-struct joiner *joiner_new(struct core *core, struct admit *admit, struct self *self);
+struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
+                          struct self *self);
 void joiner_free(struct joiner *j);
 
 /* Sets core->member when this peer is in by itself. */

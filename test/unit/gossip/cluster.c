@@ -100,7 +100,7 @@ static void reply_effect(struct cluster *c, size_t i, const struct effect_reply 
     else
         net_uri(c, uri, i, socket, way);
     if (!c->way_cut[i][way])
-        net_send(c, i, to, socket, /* route= */ 0, uri, e->frame);
+        net_send(c, i, to, socket, /* route= */ 0, uri, e->frame, &n->ring);
 }
 
 static void do_effect(struct cluster *c, size_t i, const struct effect *e)
@@ -119,7 +119,8 @@ static void do_effect(struct cluster *c, size_t i, const struct effect *e)
             route |= bytes_equal_str(e->send.uri, name) ? BY_NAME : 0;
             snprintf(from, sizeof(from), "127.0.0.%zu", i + 1);
             n->topic_sent[to] = n->topic_sent[to] || e->send.lane == WIRE_LANE_TOPIC;
-            net_send(c, i, to, socket, route, from, e->send.frame);
+            net_send(c, i, to, socket, route, from, e->send.frame,
+                     key32_is_zero(&e->send.gateway) ? &n->ring : &e->send.gateway);
         }
         break;
     case EFFECT_REPLY:
@@ -137,6 +138,7 @@ static void do_effect(struct cluster *c, size_t i, const struct effect *e)
             n->subscribed_way[to] = way;
         break;
     case EFFECT_RING:
+        n->ring = e->ring.ring_public;
         n->bound = n->bound || !key32_is_zero(&e->ring.ring_secret);
         break;
     case EFFECT_ADMIT:
@@ -320,7 +322,9 @@ static void arrive(struct cluster *c, struct flight *f)
         flight_add(c, *f);
         return;
     }
-    if (f->kind == FLIGHT_STORED) {
+    if (!key32_is_zero(&f->ring) && !key32_is_zero(&n->ring) && !keys_equal(&f->ring, &n->ring)) {
+        ; /* the handshake fails */
+    } else if (f->kind == FLIGHT_STORED) {
         stored(c, f->to, f->token);
     } else if (f->kind == FLIGHT_LINK) {
         event.kind = EVENT_LINK;

@@ -34,6 +34,7 @@ struct flight {
     enum socket_role socket;
     uint64_t route;
     struct key32 key;
+    struct key32 ring; /* public key that its connection is made with; zero: any will do */
     struct buf uri, frame;
     uint64_t token;
     bool up;
@@ -46,6 +47,7 @@ struct node {
     struct ulid id, boot;
     struct sign_pair sign;
     struct curve_pair curve;
+    struct key32 ring; /* public key that it connects with, and listens with when it is bound */
     struct buf token;
     char seeds[64];
     struct pair tag;
@@ -93,7 +95,7 @@ bool net_parse_uri(const struct cluster *c, struct bytes uri, size_t *ret_i,
                    enum socket_role *ret_socket, size_t *ret_way);
 /* route 0: by PUB, or an answer, on a connection that `to` made. */
 void net_send(struct cluster *c, size_t from, size_t to, enum socket_role socket, uint64_t route,
-              const char *uri, struct bytes frame);
+              const char *uri, struct bytes frame, const struct key32 *ring);
 void net_link(struct cluster *c, size_t to, size_t about, size_t way, bool up, kith_time in_us);
 void net_publish(struct cluster *c, size_t from, struct bytes frame);
 

@@ -249,6 +249,7 @@ void node_start(struct cluster *c, size_t i)
     n->up = true;
     n->life++;
     n->bound = c->insecure;
+    n->ring = (struct key32){{0}};
     ulid_next(&n->ulids, &n->boot, cluster_wall(c), &c->rng);
     struct event event = {.kind = EVENT_START};
     struct event_start *s = &event.start;

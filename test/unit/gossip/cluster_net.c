@@ -110,13 +110,14 @@ static kith_time arrival(struct cluster *c, size_t from, size_t to, enum socket_
 }
 
 void net_send(struct cluster *c, size_t from, size_t to, enum socket_role socket, uint64_t route,
-              const char *uri, struct bytes frame)
+              const char *uri, struct bytes frame, const struct key32 *ring)
 {
     struct flight f = {.at_us = arrival(c, from, to, socket, route == 0),
                        .to = to,
                        .from = from,
                        .socket = socket,
                        .route = route,
+                       .ring = *ring,
                        .life = c->nodes[to]->life};
     if (!c->nodes[to]->up)
         return;
@@ -149,6 +150,6 @@ void net_publish(struct cluster *c, size_t from, struct bytes frame)
         net_uri(c, uri, from, SOCKET_SUB, way);
         if (n->up && n->subscribed[from] && !c->way_cut[from][way] &&
             (c->insecure || c->nodes[from]->admitted[i]))
-            net_send(c, from, i, SOCKET_SUB, 0, uri, frame);
+            net_send(c, from, i, SOCKET_SUB, 0, uri, frame, &c->nodes[from]->ring);
     }
 }

@@ -7,6 +7,7 @@
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/graph.h"
+#include "wire/gen/rotation.h"
 #include "wire/gen/secret.h"
 
 #include <string.h>
@@ -124,6 +125,9 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_TRIAL:
         trial_row_encode(out, &(struct trial_row){.about = n});
         break;
+    case TABLE_ID_ROTATED:
+        rotated_row_encode(out, &(struct rotated_row){n});
+        break;
     case TABLE_ID_SECRET:
         secret_row_encode(out, &(struct secret_row){.set_ms = n});
         break;
@@ -240,7 +244,8 @@ static size_t key_bytes(enum table_id table)
 
     if (table == TABLE_ID_APP_TOKEN)
         return 48;
-    if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL || table == TABLE_ID_PAST_EDGES)
+    if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL ||
+        table == TABLE_ID_PAST_EDGES || table == TABLE_ID_ROTATED)
         return 16;
     if (table == TABLE_ID_SEALING_KEY)
         return 65;

@@ -7,6 +7,8 @@
 
 #define NOW_MS INT64_C(1790000000000)
 
+static const struct rotated never;
+
 /* A peer that lets others in, an issuer, and one who knocks. */
 struct porch {
     struct core core;
@@ -61,6 +63,7 @@ static void porch_init(struct porch *p, enum principal_kind kind)
     *p = (struct porch){.core = {.member = true, .self = {{1}}}};
     p->post = (struct post){.cluster = {{7}}, .self = {{1}}, .boot = {{1}}};
     p->context.core = &p->core;
+    p->context.rotated = &never;
     p->turn = (struct turn){.now_us = KITH_HOUR,
                             .wall_us = NOW_MS * KITH_MS,
                             .ulids = &ulids,
@@ -199,7 +202,7 @@ static void an_answer_of_a_revoked_member_is_not_read(void **state)
     struct principal who;
 
     porch_init(&p, PRINCIPAL_KIND_NODE);
-    struct admit *a = admit_new(&p.core);
+    struct admit *a = admit_new(&p.core, &never);
     struct event_frame frame = {.socket = SOCKET_PROBE, .from = bytes_str("tcp://10.0.0.5:5484")};
     struct envelope e = {
         .sender = p.envelope.sender, .kind = WIRE_HELLO_OK, .lane = WIRE_LANE_MEMBER};
