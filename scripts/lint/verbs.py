@@ -11,8 +11,13 @@ VERBS = "src/cmd/kith_verbs.c"
 WAYS = "src/native/verbs.c"
 
 
+def tables(root):
+    """VERBS, and the files beside it that have the other parts of the list."""
+    return "".join(layers.read(root, path) for path in layers.files(root, ["src/cmd"], (".c",)) if path.startswith(VERBS[:-2]))
+
+
 def check(root):
-    verbs = set(re.findall(r'^    \{"([a-z -]+)", "', layers.read(root, VERBS), re.M))
+    verbs = set(re.findall(r'^    \{"([a-z -]+)", "', tables(root), re.M))
     ways = set(re.findall(r'(?:\{|NOT_HERE\()"([a-z -]+)"', layers.read(root, WAYS)))
     problems = []
     if not verbs or not ways:

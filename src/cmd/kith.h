@@ -37,8 +37,8 @@ struct verb {
 
 #define CHANGE_NAMES_MAX 64 /* services that one verb changes */
 
-extern const struct verb kith_verbs[];
-extern const size_t kith_verbs_n;
+size_t kith_verb_count(void);
+const struct verb *kith_verb_at(size_t i);
 
 /* How this verb's answers are shown: as -o says, with colours where a person sees them. */
 struct view_style kith_style(const struct kith *k, enum view_shape shape);

@@ -49,9 +49,9 @@ const size_t verb_groups_n = sizeof(verb_groups) / sizeof(verb_groups[0]);
 
 static const struct verb *find(const char *name)
 {
-    for (size_t i = 0; i < kith_verbs_n; i++) {
-        if (strcmp(kith_verbs[i].name, name) == 0)
-            return &kith_verbs[i];
+    for (size_t i = 0; i < kith_verb_count(); i++) {
+        if (strcmp(kith_verb_at(i)->name, name) == 0)
+            return kith_verb_at(i);
     }
     return NULL;
 }
@@ -72,9 +72,9 @@ const struct verb *group_next(const struct verb_group *group, size_t *at)
     const struct verb *verb = NULL;
 
     if (group == &verb_groups[verb_groups_n - 1]) {
-        while (*at < kith_verbs_n && is_named(&kith_verbs[*at]))
+        while (*at < kith_verb_count() && is_named(kith_verb_at(*at)))
             ++*at;
-        return *at < kith_verbs_n ? &kith_verbs[(*at)++] : NULL;
+        return *at < kith_verb_count() ? kith_verb_at((*at)++) : NULL;
     }
     while (!verb && *at < GROUP_VERBS_MAX && group->names[*at])
         verb = find(group->names[(*at)++]);

@@ -97,12 +97,12 @@ bool help_family(struct buf *out, const struct args *args)
 {
     size_t before = out->len;
 
-    for (size_t i = 0; args->words_n == 1 && i < kith_verbs_n; i++) {
-        if (!begins_with(&kith_verbs[i], args->words[0]))
+    for (size_t i = 0; args->words_n == 1 && i < kith_verb_count(); i++) {
+        if (!begins_with(kith_verb_at(i), args->words[0]))
             continue;
         if (out->len == before)
             buf_printf(out, "kith %s ...\n\n", args->words[0]);
-        list_verb(out, &kith_verbs[i]);
+        list_verb(out, kith_verb_at(i));
     }
     return out->len > before;
 }
@@ -133,8 +133,8 @@ static const char *nearest_verb(const struct args *args)
     char both[128];
     size_t n = 0;
 
-    for (; n < kith_verbs_n && n < VERBS_MAX; n++)
-        names[n] = kith_verbs[n].name;
+    for (; n < kith_verb_count() && n < VERBS_MAX; n++)
+        names[n] = kith_verb_at(n)->name;
     const char *near = nearest(bytes_str(args->words[0]), names, n);
 
     if (near || args->words_n < 2)
@@ -146,9 +146,9 @@ static const char *nearest_verb(const struct args *args)
 /* "cluster" alone: the verbs that begin so. */
 static bool half_a_verb(const char *word, struct buf *why)
 {
-    for (size_t i = 0; i < kith_verbs_n; i++)
-        if (begins_with(&kith_verbs[i], word)) {
-            buf_printf(why, "'%s' is half a verb; did you mean '%s'?", word, kith_verbs[i].name);
+    for (size_t i = 0; i < kith_verb_count(); i++)
+        if (begins_with(kith_verb_at(i), word)) {
+            buf_printf(why, "'%s' is half a verb; did you mean '%s'?", word, kith_verb_at(i)->name);
             return true;
         }
     return false;
@@ -156,9 +156,9 @@ static bool half_a_verb(const char *word, struct buf *why)
 
 const struct verb *help_find(const struct args *args, int *ret_words, struct buf *why)
 {
-    for (size_t i = 0; i < kith_verbs_n; i++)
-        if ((*ret_words = name_words(&kith_verbs[i], args)))
-            return &kith_verbs[i];
+    for (size_t i = 0; i < kith_verb_count(); i++)
+        if ((*ret_words = name_words(kith_verb_at(i), args)))
+            return kith_verb_at(i);
     if (args->words_n == 0) {
         buf_str(why, "what shall be done? Give a verb, such as `kith members`");
         return NULL;

@@ -20,10 +20,10 @@ static struct bytes first_word(const struct verb *verb, const char **ret_second)
 static bool is_repeated(size_t at)
 {
     const char *second;
-    struct bytes word = first_word(&kith_verbs[at], &second);
+    struct bytes word = first_word(kith_verb_at(at), &second);
 
     for (size_t i = 0; i < at; i++) {
-        if (bytes_equal(first_word(&kith_verbs[i], &second), word))
+        if (bytes_equal(first_word(kith_verb_at(i), &second), word))
             return true;
     }
     return false;
@@ -48,8 +48,8 @@ static void list_verbs(struct buf *out)
 {
     const char *second;
 
-    for (size_t i = 0; i < kith_verbs_n; i++) {
-        struct bytes word = first_word(&kith_verbs[i], &second);
+    for (size_t i = 0; i < kith_verb_count(); i++) {
+        struct bytes word = first_word(kith_verb_at(i), &second);
 
         if (!is_repeated(i))
             buf_printf(out, "%s" BYTES_FMT, i ? " " : "", BYTES_ARG(word));
@@ -81,8 +81,8 @@ static void bash(struct buf *out)
     buf_str(out, "\"\n    case $verb in\n    '')\n        names='");
     list_verbs(out);
     buf_str(out, "'\n        ;;\n");
-    for (size_t i = 0; i < kith_verbs_n; i++) {
-        const struct verb *verb = &kith_verbs[i];
+    for (size_t i = 0; i < kith_verb_count(); i++) {
+        const struct verb *verb = kith_verb_at(i);
         const char *second, *names = names_of(verb);
         struct bytes word = first_word(verb, &second);
 
@@ -91,8 +91,8 @@ static void bash(struct buf *out)
         buf_printf(out, "    " BYTES_FMT ")\n", BYTES_ARG(word));
         if (second) {
             buf_str(out, "        [[ -z $second ]] && names='");
-            for (size_t k = i; k < kith_verbs_n; k++) {
-                if (bytes_equal(first_word(&kith_verbs[k], &second), word) && second)
+            for (size_t k = i; k < kith_verb_count(); k++) {
+                if (bytes_equal(first_word(kith_verb_at(k), &second), word) && second)
                     buf_printf(out, "%s%s", k == i ? "" : " ", second);
             }
             buf_str(out, "'\n");
@@ -130,11 +130,11 @@ static void zsh(struct buf *out)
 {
     buf_str(out, "#compdef kith\n# zsh completion of kith; made by `kith completion zsh`\n"
                  "local -a verbs flags\nverbs=(\n");
-    for (size_t i = 0; i < kith_verbs_n; i++) {
+    for (size_t i = 0; i < kith_verb_count(); i++) {
         buf_str(out, "    '");
-        quote(out, kith_verbs[i].name);
+        quote(out, kith_verb_at(i)->name);
         buf_byte(out, ':');
-        quote(out, kith_verbs[i].summary);
+        quote(out, kith_verb_at(i)->summary);
         buf_str(out, "'\n");
     }
     buf_str(out, ")\nflags=(\n");
@@ -164,8 +164,8 @@ static void fish(struct buf *out)
                  "    kith $argv[1] 2>/dev/null | awk 'NR > 1 {print $1}'\n"
                  "end\n"
                  "complete -c kith -f\n");
-    for (size_t i = 0; i < kith_verbs_n; i++) {
-        const struct verb *verb = &kith_verbs[i];
+    for (size_t i = 0; i < kith_verb_count(); i++) {
+        const struct verb *verb = kith_verb_at(i);
         struct bytes word = first_word(verb, &second);
         const char *names = names_of(verb);
 

@@ -1,12 +1,11 @@
-/* The verbs: what `kith --help` lists, in this order, and what each takes. */
-#include "cmd/kith.h"
+/* The verbs about services and hosts, with what each takes, and the list of all verbs. */
+#include "cmd/kith_verbs.h"
 #include "cmd/kith_pages.h"
 #include "cmd/kith_setup.h"
 
-#define F(id) FLAG_BIT(FLAG_##id)
 #define TERMS (F(EXPECT) | F(DEPENDS) | F(DEADLINE))
 
-const struct verb kith_verbs[] = {
+static const struct verb verbs[] = {
     {"members", "", 0, 0, F(ALL) | F(SORT), "who is in the cluster, as this peer sees it",
      "RTT_MS is the round trip as this peer measures it; with ~ it is estimated by network coordinates, as\n"
      "`kith rtt` does for any two members.\n",
@@ -367,182 +366,6 @@ const struct verb kith_verbs[] = {
      "Asks no peer. Then make a founder's token for the first hosts: kith token new --founder --seed ADDR.\n"
      "Keep the folder safe and backed up: whoever holds it can let anybody in.\n",
      kith_cluster_init},
-    {"messages grow", "FOLDER", 1, 1, 0,
-     "from one server of the message bus to three, with all messages",
-     "FOLDER has all of them meanwhile, and is empty in the end. Nobody can publish until it is done. Should it end in between, say\n"
-     "the same again: it goes on.\n",
-     kith_bus},
-    {"messages join", "TOPIC...", 1, 8, 0,
-     "join topics of `kith publish` with subjects of the message bus",
-     "What is published on either side is heard on both, once. TOPIC is a pattern such as deploy.#, which replaces those of before;\n"
-     "kith rm kith-topics ends it.\n",
-     kith_bus},
-    {"messages pass", "TOPIC...", 1, 8, 0, "pass these on: what the service kith-topics runs", NULL,
-     kith_bus},
-    {"messages bridge", "", 0, 0, 0,
-     "move messages across bridges: what the service kith-bridge runs", NULL, kith_bus},
-    {"messages", "[FOLDER [SERVICE]]", 0, 2, F(FORCE),
-     "the message bus: its servers, and a key for it in FOLDER",
-     "The key may do everything, or what SERVICE may: for people and devices that do its part.\n"
-     "It runs on hosts with `messages: on` in kithd.yaml; [mqtt, websocket] opens these, too. What a service may do on it stands in its file: messages: {...}\n",
-     kith_messages},
-    {"send", "SUBJECT|QUEUE [TEXT | -]", 1, 2, F(ID) | F(LINES) | F(AFTER) | F(PRIORITY),
-     "have a queue or stream of the message bus keep a message",
-     "Once it ends with status 0 the message is on disk. Of several with the same --id within two minutes one is kept.\n"
-     "--priority is for queues that were made with --priorities.\n",
-     kith_bus},
-    {"receive", "QUEUE|STREAM", 1, 1, F(ACK) | F(MESSAGES) | F(FOLLOW),
-     "print the messages that a queue or stream has",
-     "Nothing is taken unless --ack says so (alone, without a value): then each message of a queue goes to one receiver, and is\n"
-     "gone once it is printed. Ends when there are no more; with --count once so many came, with --follow never, also when a\n"
-     "server is lost, and with --timeout then. -o wide shows when and where it was sent, -o json all, an object a line.\n",
-     kith_bus},
-    {"queue new", "NAME [SUBJECT...]", 1, 16,
-     F(LIMIT) | F(SIZE) | F(AGE) | F(DEADLINE) | F(BACKOFF) | F(TRIES) | F(PRIORITIES),
-     "a queue: each message is for one worker, and goes once it is done",
-     "Without subjects it takes NAME and all that begins with `NAME.`. A full one refuses messages. What no worker acknowledges in\n"
-     "--tries is a dead letter: docs/message-bus.md.\n",
-     kith_bus},
-    {"queue rm", "NAME", 1, 1, 0, "remove a queue with its messages", NULL, kith_bus},
-    {"queue retry", "NAME", 1, 1, 0, "bring a queue's dead letters back into it", NULL, kith_bus},
-    {"queue serve", "", 0, 0, 0, "move dead letters as they come: what the service kith-bus runs",
-     NULL, kith_bus},
-    {"queue", "[NAME]", 0, 1, 0, "queues of the message bus, or one",
-     "WAITING: for a worker; TAKEN: by one, not acknowledged yet; DEAD: handed out as often as it may be.\n",
-     kith_bus},
-    {"stream new", "NAME [SUBJECT...]", 1, 16, F(LIMIT) | F(SIZE) | F(AGE),
-     "a stream: it keeps messages for all who read it",
-     "Without subjects it takes NAME and all that begins with `NAME.`. A full one forgets its oldest messages.\n",
-     kith_bus},
-    {"stream rm", "NAME", 1, 1, 0, "remove a stream with its messages", NULL, kith_bus},
-    {"stream", "[NAME]", 0, 1, 0, "streams of the message bus, or one", NULL, kith_bus},
-    {"rule apply", "FILE", 1, 1, F(SINCE), "have rules run, or change those that do",
-     "Rules filter, change, count and join the messages of streams: docs/rules.md. A rule begins with the messages that come; with\n"
-     "--since also with those from then on. One that was changed goes on where it was, and what it counted begins anew.\n",
-     kith_bus},
-    {"rule list", "", 0, 0, 0, "rules about messages, and what they have done",
-     "KEEPS: how many windows and patterns have begun and not ended.\n", kith_bus},
-    {"rule show", "NAME", 1, 1, 0, "a rule's file", NULL, kith_bus},
-    {"rule rm", "NAME", 1, 1, 0, "end a rule", NULL, kith_bus},
-    {"rule test", "FILE", 1, 1, F(SINCE),
-     "what rules would have done with the messages that there are",
-     "Nothing is sent or done. Each result is a line, with its subject in front; -o json prints an object a line.\n",
-     kith_bus},
-    {"rule do", "", 0, 0, 0, "do what rules say: what the service kith-do does", NULL, kith_bus},
-    {"rule serve", "", 0, 0, 0, "run the rules: what the service kith-rules does", NULL, kith_bus},
-    {"functions openapi", "", 0, 0, 0, "all functions as an OpenAPI document", NULL, kith_bus},
-    {"functions serve", "-- PROGRAM [ARG...]", 1, ARGS_WORDS_MAX - 2, 0,
-     "run a program for each call: what `run: {function: ...}` does", NULL, kith_bus},
-    {"functions", "[FUNCTION]", 0, 1, 0, "what services answer on the message bus, or one of it",
-     "EFFECT is pure (the same arguments give the same result), idempotent, or once.\n", kith_bus},
-    {"call many", "[FILE | -]", 0, 1, F(LINES), "make calls that need each other's results",
-     "{\"calls\": [{\"id\": \"tea\", \"call\": \"shop.price\", \"with\": {\"sku\": \"tea\"}}]}: in the arguments of another one\n"
-     "{\"$result\": \"tea\"} stands for its result. Each is made once its inputs are there: docs/calls.md.\n",
-     kith_bus},
-    {"call", "FUNCTION [JSON | -]", 1, 2, F(LINES),
-     "call a function of a service, and print its result",
-     "The arguments are JSON, - reads them from standard input. Waits for 30s, or --timeout; that nobody answers is told at once.\n"
-     "With --lines it goes on until a call fails.\n",
-     kith_bus},
-    {"bridges", "", 0, 0, 0, "other clusters that this one is joined with", NULL, kith_bridges},
-    {"bridge new", "NAME", 1, 1, F(EXPORT) | F(GATEWAY) | F(EXPIRES) | F(OUT) | F(FORCE),
-     "a token by which another cluster, NAME, joins this one",
-     "NAME is what it is called here. The token is good for one join. Nothing but the services of --export is told to it;\n"
-     "there they are SERVICE@ and the name of this cluster (kithd --datacenter).\n",
-     kith_bridge_new},
-    {"bridge join", "FILE", 1, 1, F(EXPORT) | F(GATEWAY) | F(AS),
-     "join the cluster that this token is of (- is standard input)",
-     "Its exports are then found as SERVICE@NAME, by this verb's --as NAME or the name that it has itself.\n",
-     kith_bridge_join},
-    {"bridge export", "NAME", 1, 1, F(EXPORT) | F(KEYS) | F(TOPICS) | F(STREAMS) | F(QUEUES),
-     "say what the other cluster may know",
-     "In place of all that it might: services, keys that it reads (?dc= of Consul's API), topics that it hears,\n"
-     "streams that it reads as STREAM@CLUSTER, and queues that it sends to as QUEUE@CLUSTER.\n",
-     kith_bridge_export},
-    {"bridge rm", "NAME", 1, 1, 0, "end a bridge, on both sides",
-     "What was found through it is gone at once. The other side ends it when it hears of it.\n",
-     kith_bridge_rm},
-    {"bridge", "NAME", 1, 1, 0, "one of them: its gateways, and what is found through it",
-     "With -o json or yaml all there is to say. STATE is invited, joining, up, down or refused; WHY what the other side said.\n",
-     kith_bridges},
-    {"residency", "[FILE]", 0, 1, 0, "what may only go to clusters in some places",
-     "With FILE (- is standard input) its rules take the place of all there are; an empty one removes them. A rule beats every\n"
-     "--export: what was told and may not be there is withdrawn. `kith bridge NAME -o yaml` says what is held.\n",
-     kith_residency},
-    {"cluster place", "PLACE", 1, 1, 0, "say where this cluster is, such as EU/DE",
-     "Signed with the cluster's keys, which are in the operator's folder: other clusters can rely on it.\n",
-     kith_cluster_place},
-    {"standby new", "NAME CLUSTER", 2, 2, F(SERVICES) | F(KEYS) | F(QUEUES) | F(AUTO),
-     "have another cluster stand by for services, keys and queues of this one",
-     "It has to say `kith standby accept`, too. Then it has a copy of them, which nobody starts or changes there.\n",
-     kith_standby_new},
-    {"standby accept", "NAME CLUSTER", 2, 2, 0, "stand by for what that cluster calls so",
-     "That cluster says what is to run here after a takeover: accept it only from one that you trust with that.\n",
-     kith_standby_accept},
-    {"standby rm", "NAME", 1, 1, 0, "copy a realm no longer",
-     "Where it runs it goes on. A copy stays, with its services stopped. Say it in both clusters.\n",
-     kith_standby_rm},
-    {"standby", "[NAME]", 0, 1, 0, "realms: what one cluster runs and another stands by for",
-     "STATE is what this cluster is for it: active, standby, asked (to take over), stopping, fetching (what was written\n"
-     "last) or offered. EQUAL: both have the same, since or not since SINCE.\n",
-     kith_standby},
-    {"takeover", "NAME", 1, 1, F(LOST) | F(DRILL),
-     "make this cluster, which stands by, the active one",
-     "The other one stops first, and nothing is lost. With --lost, when it is gone, that is not waited for: should it live\n"
-     "after all, it stops when it hears of it, and `kith conflicts` there has what it wrote meanwhile. With --drill nothing is\n"
-     "taken over: services run as drill-NAME, and `kith standby` shows how long it took until all were well.\n",
-     kith_takeover},
-    {"verify", "NAME", 1, 1, 0, "whether both clusters have the same of a realm",
-     "Ends with status 0 if they do.\n", kith_verify},
-    {"login", "[FILE | - | URL [ISSUER]]", 0, 2, 0, "act in the name of a token from now on",
-     "The token is typed in, or read from FILE or standard input, and kept in the operator's folder. It needs no key beside it.\n"
-     "With a peer's URL you get one by logging in with your browser. $KITH_TOKEN comes before it, and --key before both.\n",
-     kith_login},
-    {"logout", "", 0, 0, F(REVOKE), "forget that token; --revoke also ends it", NULL, kith_logout},
-    {"whoami", "", 0, 0, 0, "who you are to the peer, and what you may do", NULL, kith_whoami},
-    {"can", "[WHO] RIGHT OBJECT", 2, 3, 0, "whether somebody may do something, and by which rule",
-     "kith can ci write key:shop/cart. WHO is a token's name or accessor, or a role; else you. RIGHT is see, read, write, run or\n"
-     "grant. An OBJECT with * at its end means all that begin so. Exit status 0: yes; 1: no.\n",
-     kith_can},
-    {"role list", "", 0, 0, 0, "the roles, with their rules", NULL, kith_role_list},
-    {"role show", "NAME", 1, 1, 0, "a role as a file, to be applied again", NULL, kith_role_show},
-    {"role apply", "FILE", 1, 1, F(FORCE) | F(ACK),
-     "make or change the roles of a file: all or none",
-     "role: shop\nrules: [{may: run, on: \"service:shop-*\"}, {deny: \"key:shop/payment\"}]\n"
-     "See docs/access.md. A change after which no token may grant any more needs --force.\n",
-     kith_role_apply},
-    {"role rm", "NAME", 1, 1, F(FORCE) | F(ACK), "take a role from all holders", NULL,
-     kith_role_rm},
-    {"token create", "NAME", 1, 1, F(ROLE) | F(EXPIRES) | F(OUT) | F(FORCE) | F(ACK),
-     "make a token that may do what its roles say",
-     "For `kith login`, $KITH_TOKEN, HTTP and the dashboard, at any peer. It lasts 12h; --expires 0 is for ever. It is shown\n"
-     "once: the cluster keeps only its hash.\n",
-     kith_token_create},
-    {"token list", "", 0, 0, F(ALL), "those tokens; with --all also ended ones and instances'",
-     NULL, kith_token_list},
-    {"token revoke", "NAME|ACCESSOR", 1, 1, F(ACK), "end a token, or all of a name, for good",
-     "Every peer refuses it as soon as it hears of it; with --ack all, when this ends.\n",
-     kith_token_revoke},
-    {"issuer apply", "FILE", 1, 1, F(ACK), "let people log in by OpenID Connect",
-     "The issuer's keys are fetched now, and not again until the next apply. See docs/access.md.\n",
-     kith_issuer_apply},
-    {"issuer list", "", 0, 0, 0, "the issuers at which people can log in", NULL, kith_issuer_list},
-    {"issuer rm", "NAME", 1, 1, F(ACK), "drop an issuer and its tokens", NULL, kith_issuer_rm},
-    {"token new", "", 0, 0,
-     F(FOUNDER) | F(KIND) | F(ROLE) | F(SEED) | F(EXPIRES) | F(OUT) | F(FORCE),
-     "make a token to join with",
-     "Asks no peer; needs the folder that `kith cluster init` made. The token is a secret: whoever holds it can\n"
-     "become what it grants until it expires. Give it to a host as `kithd --token FILE`, or to a person, who\n"
-     "makes a key of it by `kith key new FILE`.\n",
-     kith_token_new},
-    {"key new", "TOKENFILE", 1, 1, F(NAME) | F(FORCE),
-     "make your own operator's or client's key out of a token",
-     "Asks no peer. Writes operator.key into the operator's folder; `kith -a ADDR` uses it from then on.\n",
-     kith_key_new},
-    {"cluster rotate", "", 0, 0, 0, "give the cluster new keys, while everything runs",
-     kith_cluster_rotate_help, kith_cluster_rotate},
-    {"cluster keys", "", 0, 0, 0, "which hosts lack the latest keys", NULL, kith_cluster_keys},
-    {"key renew", "FILE", 1, 1, 0, "update your key after a rotation", NULL, kith_key_renew},
     {"setup", "[TOKEN]", 0, 1, F(BIND) | F(NAME),
      "make this host part of a cluster: keys, configuration, daemon",
      "As root, on a host with Kith installed. Without a token it begins a cluster, and prints the line to type on\n"
@@ -553,4 +376,18 @@ const struct verb kith_verbs[] = {
     {"manual", "", 0, 0, 0, "this program's manual page, for man(1)", NULL, kith_manual},
 };
 
-const size_t kith_verbs_n = sizeof(kith_verbs) / sizeof(kith_verbs[0]);
+#define OWN (sizeof(verbs) / sizeof(*verbs))
+
+size_t kith_verb_count(void)
+{
+    return OWN + verbs_of_bus.count + verbs_of_trust.count;
+}
+
+const struct verb *kith_verb_at(size_t i)
+{
+    if (i < OWN)
+        return &verbs[i];
+    i -= OWN;
+    return i < verbs_of_bus.count ? &verbs_of_bus.verbs[i]
+                                  : &verbs_of_trust.verbs[i - verbs_of_bus.count];
+}
