@@ -114,7 +114,7 @@ def sign_in(cluster, b, do):
     do("button", "Sign in")
     b.find("field", "Token").send_keys(token(peer)[:-1])
     do("button", "Sign in")
-    b.sees("this is not the token")
+    b.sees("this is no token of this cluster")
     b.find("field", "Token").clear()
     b.find("field", "Token").send_keys(token(peer))
     do("button", "Sign in")
