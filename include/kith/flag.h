@@ -1,8 +1,8 @@
 #ifndef KITH_FLAG_H
 #define KITH_FLAG_H
 /*
- * libkith: feature flags (docs/flags.md). They stand in the lookup file of this host, so reading one is what a lookup is
- * (kith.h): no lock, no allocation, no request, from any thread, and also while the daemon is down.
+ * libkith: feature flags (docs/flags.md). They stand in the lookup file of this host, so reading one is what a lookup
+ * is (kith.h): no lock, no allocation, no request, from any thread, and also while the daemon is down.
  *
  *     struct kith_flag_context who = {.user = user_id, .service = "web"};
  *
@@ -23,8 +23,8 @@ struct kith_flag_context { /* NULL in its place, or in a field: not known */
     const char *service;   /* that asks */
 };
 
-/* The value for this user. `otherwise` is returned when there is no such flag, it is of another type, or the file cannot
- * be read. A flag of type int can be read as a float. */
+/* The value for this user. `otherwise` is returned when there is no such flag, it is of another type, or the file
+ * cannot be read. A flag of type int can be read as a float. */
 bool kith_flag_bool(struct kith_reader *k, const char *name, const struct kith_flag_context *who,
                     bool otherwise);
 int64_t kith_flag_int(struct kith_reader *k, const char *name, const struct kith_flag_context *who,
@@ -58,8 +58,8 @@ struct kith_flag {
     size_t text_len; /* of all of the text, also when less was copied */
 };
 
-/* A flag of any type. Into `text` goes the string, or the JSON of any other value, with a zero; `size` may be 0. Returns
- * 0, KITH_UNKNOWN when there is no such flag, or another kith_error. */
+/* A flag of any type. Into `text` goes the string, or the JSON of any other value, with a zero; `size` may be 0.
+ * Returns 0, KITH_UNKNOWN when there is no such flag, or another kith_error. */
 int kith_flag(struct kith_reader *k, const char *name, const struct kith_flag_context *who,
               struct kith_flag *ret, char *text, size_t size);
 

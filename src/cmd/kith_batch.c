@@ -14,7 +14,8 @@
 
 /* ---- waiting ---- */
 
-/* The batch as the peer knows it now, until the next look; NULL: it does not say. *ret_status is set if it never will. */
+/* The batch as the peer knows it now, until the next look; NULL: it does not say. *ret_status is set if it never
+ * will. */
 static const struct command_info *look(struct kith *k, const struct ulid *id, int *ret_status)
 {
     struct ask a = ask_once(k, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id}, LOOK_MS);

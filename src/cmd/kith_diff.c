@@ -71,7 +71,8 @@ static void print_difference(struct buf *out, struct bytes is, struct bytes beco
 
 /* ---- what runs ---- */
 
-/* Who may only see a service is told of it without its specification. Nothing is written of one that is only registered. */
+/* Who may only see a service is told of it without its specification. Nothing is written of one that is only
+ * registered. */
 static int write_file(struct buf *out, const struct services *all)
 {
     const struct service_info *s = all->services_n ? all->services : NULL;

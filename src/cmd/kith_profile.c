@@ -1,4 +1,5 @@
-/* `kith profile`: each host runs kith-profile as it runs a program of `kith exec`, all at once; here their profiles are summed. */
+/* `kith profile`: each host runs kith-profile as it runs a program of `kith exec`, all at once; here their profiles are
+ * summed. */
 #include "base/mem.h"
 #include "cmd/kith_ask.h"
 #include "profiler/profile_page.h"

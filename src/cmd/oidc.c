@@ -139,7 +139,8 @@ static void read_head(int fd, char request[REQUEST_MAX])
         request[len += (size_t)n] = '\0';
 }
 
-/* False: it is not the issuer's answer to this very question. Else there is a code, or what the issuer said has been. */
+/* False: it is not the issuer's answer to this very question. Else there is a code, or what the issuer said has
+ * been. */
 static bool take_visit(struct flow *f, int fd)
 {
     char request[REQUEST_MAX];

@@ -24,7 +24,8 @@ static int positive(const char *text)
     return !*end && n > 0 && n <= INT_MAX ? (int)n : 0;
 }
 
-/* kithd starts its children with all signals blocked. Each thread and each library of the process takes a descriptor. */
+/* kithd starts its children with all signals blocked. Each thread and each library of the process takes a
+ * descriptor. */
 static void prepare(void)
 {
     struct rlimit files;

@@ -1,6 +1,7 @@
 /*
- * The values that feature flags have for a user, out of this host's lookup file: by Kith's own API, and by OpenFeature's
- * Remote Evaluation Protocol (source: service/openapi.yaml of github.com/open-feature/protocol). The peer is not asked.
+ * The values that feature flags have for a user, out of this host's lookup file: by Kith's own API, and by
+ * OpenFeature's Remote Evaluation Protocol (source: service/openapi.yaml of github.com/open-feature/protocol). The peer
+ * is not asked.
  */
 #include "client/held.h"
 #include "native/native.h"

@@ -1,8 +1,8 @@
 #ifndef KITH_PROFILER_PERF_RING_H
 #define KITH_PROFILER_PERF_RING_H
 /*
- * Samples of one thread by perf_event_open(2): PROFILE_HZ for each second that it runs, and some of its page faults. The
- * kernel takes them without stopping it. Only software events are used, so it works in virtual machines too.
+ * Samples of one thread by perf_event_open(2): PROFILE_HZ for each second that it runs, and some of its page faults.
+ * The kernel takes them without stopping it. Only software events are used, so it works in virtual machines too.
  */
 #include "profiler/snapshot.h"
 

@@ -4,8 +4,8 @@
  * Profiles of several instances (profile_names.h) as one report, which text, page and `-o json` all show:
  *
  *   instances               each with name, host, method, figures, bottlenecks and notes
- *   cpu, waits, memory      each with `stacks` of all instances, and `top`: the rows of its table, the largest first, with
- *                           name, percent and total_percent (with what it calls); those of waits also with `for`
+ *   cpu, waits, memory      each with `stacks` of all instances, and `top`: the rows of its table, the largest first,
+ *                           with name, percent and total_percent (with what it calls); those of waits also with `for`
  *
  * Profiles come from other hosts: what is missing or of another type counts as nothing.
  */

@@ -3,11 +3,13 @@
 /*
  * Takes a profile (profile_names.h) of a process and, if wanted, of all that descend from it.
  *
- * Threads that run are sampled by perf events (perf_ring.h). Where these are not allowed, /proc is asked PROFILE_HZ times
- * a second which threads run; Python's stacks are then read from memory, and others by stopping the thread for a moment.
+ * Threads that run are sampled by perf events (perf_ring.h). Where these are not allowed, /proc is asked PROFILE_HZ
+ * times a second which threads run; Python's stacks are then read from memory, and others by stopping the thread for a
+ * moment.
  *
- * Every SAMPLER_LOOK_US it looks for new threads and processes, and at where the sleeping threads wait. What lives for a
- * shorter time may be missed. With many threads it looks less often, so that looking takes a twentieth of a processor.
+ * Every SAMPLER_LOOK_US it looks for new threads and processes, and at where the sleeping threads wait. What lives for
+ * a shorter time may be missed. With many threads it looks less often, so that looking takes a twentieth of a
+ * processor.
  */
 #include "base/time.h"
 

@@ -2,8 +2,8 @@
 #define KITH_PROFILER_UNWINDER_H
 /*
  * The calls that led to a snapshot, and the names of their functions, by elfutils' libdw. It follows the tables in
- * .eh_frame, so programs need no frame pointers. Files are opened as the process sees them, which may be in a container.
- * Names come from their symbols, or from /usr/lib/debug of this host; nothing is fetched.
+ * .eh_frame, so programs need no frame pointers. Files are opened as the process sees them, which may be in a
+ * container. Names come from their symbols, or from /usr/lib/debug of this host; nothing is fetched.
  */
 #include "profiler/snapshot.h"
 

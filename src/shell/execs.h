@@ -1,9 +1,9 @@
 #ifndef KITH_SHELL_EXECS_H
 #define KITH_SHELL_EXECS_H
 /*
- * Programs that people run beside an instance (`kith exec`, `kith profile`). Each is a session: whoever wants it asks again and again,
- * with input, and is told what it has written since (message exec). An answer that was lost is made again, since
- * output is kept until the next question says that it came; so is input, which counts from the begin.
+ * Programs that people run beside an instance (`kith exec`, `kith profile`). Each is a session: whoever wants it asks
+ * again and again, with input, and is told what it has written since (message exec). An answer that was lost is made
+ * again, since output is kept until the next question says that it came; so is input, which counts from the begin.
  *
  * Part of the actor for processes: one thread, nothing blocks.
  */

@@ -13,8 +13,8 @@
  *       - {rename: api, to: shop, expect: ID}    expect: the version that its service has to have, or none
  *       - {rm: old, cascade: true}               also force, purge
  *
- * The other commands are start, stop, restart, rollback, drain, undrain and undo. They come out in an order in which each
- * stands behind those that it depends on, and otherwise as they were written.
+ * The other commands are start, stop, restart, rollback, drain, undrain and undo. They come out in an order in which
+ * each stands behind those that it depends on, and otherwise as they were written.
  */
 #include "spec/errors.h"
 #include "wire/gen/batch.h"

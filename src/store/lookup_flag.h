@@ -4,8 +4,8 @@
 #include "flags/flag_words.h"
 #include "store/lookup_map.h"
 
-/* The value of one moment, and as much of its text as fits into `size` (flag_copy_text()). The time of `who` is set here
- * if a rule needs it. 0, LOOKUP_NONE or LOOKUP_TORN. */
+/* The value of one moment, and as much of its text as fits into `size` (flag_copy_text()). The time of `who` is set
+ * here if a rule needs it. 0, LOOKUP_NONE or LOOKUP_TORN. */
 int lookup_flag(const struct lookup_map *m, const struct lookup_name *name, struct flag_asker *who,
                 struct flag_choice *ret, char *text, size_t size);
 

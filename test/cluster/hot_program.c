@@ -3,7 +3,8 @@
  * thread that only sleeps. It is built without frame pointers, as distributions build theirs.
  *
  *   hot-program             for five minutes
- *   hot-program ROUNDS      waits for a line, and prints the seconds that so many rounds took: of processor, and of the clock
+ *   hot-program ROUNDS      waits for a line, and prints the seconds that so many rounds took: of processor, and of the
+ *   clock
  */
 #include <pthread.h>
 #include <stdio.h>

@@ -28,8 +28,8 @@ static void add(struct needs *n, enum access_right right, struct access_object o
     n->items[n->count++] = (struct access_rule){right, object};
 }
 
-/* A former name or an id is no way around the rules for a service's present name. Instances go on reporting, which is to
- * write, under the name that they were started with. */
+/* A former name or an id is no way around the rules for a service's present name. Instances go on reporting, which is
+ * to write, under the name that they were started with. */
 void needs_add(struct needs *n, enum access_right right, struct access_object object)
 {
     bool guarded = object.kind == OBJECT_KIND_SERVICE && !object.prefix &&

@@ -33,7 +33,7 @@ struct bytes flag_rows_name(struct bytes key);
 bool flag_rows_get(const struct state *state, struct bytes name, struct flag_state *ret,
                    struct arena *mem);
 
-/* ---- for endpoints/lookups.h: each is told as a service of the namespace FLAG_SPACE, whose only meta is its words ---- */
+/* For endpoints/lookups.h: each is told as a service of the namespace FLAG_SPACE, whose only meta is its words. */
 
 void flag_rows_touch(struct lookup_changes *l, struct bytes name);
 void flag_rows_touch_all(struct lookup_changes *l, const struct state *state);

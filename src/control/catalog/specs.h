@@ -33,7 +33,8 @@ bool spec_uses_of(const struct service_spec *spec, const char *variable, struct 
 /* For a service that is only thought of: what stands for this specification until the next one is lent, or NULL. */
 struct content *specs_lend(struct specs *s, const struct service_spec *spec);
 
-/* The name that its instances run under and their data lie under, which a service with data keeps when it is renamed. */
+/* The name that its instances run under and their data lie under, which a service with data keeps when it is
+ * renamed. */
 static inline struct bytes spec_folder(const struct service_spec *spec)
 {
     return spec->folder.len ? spec->folder : spec->name;

@@ -5,8 +5,8 @@
  * such terms is a batch of one.
  *
  * The peer that is asked checks a batch and records it, as a command and as a row of table batch; the executor carries
- * it out (executor.h). Each step is a command of its own, whose id is derived from the batch's, and whose cause that is.
- * A batch that is to be all or nothing is rehearsed first, and refused as a whole if any step would be.
+ * it out (executor.h). Each step is a command of its own, whose id is derived from the batch's, and whose cause that
+ * is. A batch that is to be all or nothing is rehearsed first, and refused as a whole if any step would be.
  */
 #include "control/commands/command.h"
 #include "wire/gen/batch.h"

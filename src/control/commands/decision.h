@@ -8,8 +8,8 @@
  * (keys/proposer.h). Whoever gets the row takes in all of its records in the same turn. So an executor that dies at any
  * point, or is only thought dead, has either decided or not, and its successor reads which from the row.
  *
- * Records keep the stamps of when they were decided: one that arrives late overwrites nothing newer. They are left out of
- * the next row, which always follows, so that they cannot bring back what is deleted later.
+ * Records keep the stamps of when they were decided: one that arrives late overwrites nothing newer. They are left out
+ * of the next row, which always follows, so that they cannot bring back what is deleted later.
  */
 #include "control/common/context.h"
 #include "wire/gen/batch.h"

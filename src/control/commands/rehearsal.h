@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_REHEARSAL_H
 #define KITH_CONTROL_REHEARSAL_H
 /*
- * Commands of a batch, carried out on a copy of the registry: by the code that carries out all commands, and without any
- * effect. What they wrote there is thrown away when a batch is only checked, and becomes a decision (decision.h) when
- * it is executed.
+ * Commands of a batch, carried out on a copy of the registry: by the code that carries out all commands, and without
+ * any effect. What they wrote there is thrown away when a batch is only checked, and becomes a decision (decision.h)
+ * when it is executed.
  *
  * The copy has what defines the services, and the slots and instances of those that the commands name. So making it
  * costs as much as there are services, and not as much as there are instances.

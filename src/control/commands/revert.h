@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_REVERT_H
 #define KITH_CONTROL_REVERT_H
 /*
- * `kith undo COMMAND`: what a command changed (altered.h) is changed back, by a new command that has it as its cause and
- * can be undone in turn. Of a batch, all that its commands changed.
+ * `kith undo COMMAND`: what a command changed (altered.h) is changed back, by a new command that has it as its cause
+ * and can be undone in turn. Of a batch, all that its commands changed.
  *
  * It is all or nothing, and touches only what the command touched. Where that has been changed again since, it is
  * refused unless it is forced; where it is back already, it is left alone.

@@ -2,8 +2,8 @@
 #define KITH_CONTROL_FLAG_REPORTS_H
 /*
  * What applications tell this host about the users of a flag's trial. It is counted in memory, and written into a row
- * of table flag_tally at most every FLAG_REPORTS_APART, or less often in a large cluster. So a report costs no write, and
- * a daemon that is killed loses the last seconds of them. Every step of a roll-out is counted from nothing.
+ * of table flag_tally at most every FLAG_REPORTS_APART, or less often in a large cluster. So a report costs no write,
+ * and a daemon that is killed loses the last seconds of them. Every step of a roll-out is counted from nothing.
  */
 #include "control/catalog/flag_rows.h"
 #include "control/common/context.h"
