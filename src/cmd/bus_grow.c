@@ -66,7 +66,7 @@ static int park(struct bus_link *b, const char *name, const json_t *config)
 }
 
 /* Chunks come one after the other, each wants an answer; an empty one is the end. */
-static int write_chunks(struct bus_link *b, const char *subject, FILE *file)
+static int write_chunks(struct bus_link *b, FILE *file)
 {
     struct nats_frame f;
 
@@ -75,8 +75,6 @@ static int write_chunks(struct bus_link *b, const char *subject, FILE *file)
 
         if (r)
             return bus_failed(b, r);
-        if (!bytes_equal_str(f.subject, subject))
-            continue; /* a late answer to something else */
         if (f.payload.len && fwrite(f.payload.data, 1, f.payload.len, file) != f.payload.len)
             return kith_failed("cannot write the snapshot: %s", strerror(errno));
         if (!f.payload.len)
@@ -89,29 +87,39 @@ static int write_chunks(struct bus_link *b, const char *subject, FILE *file)
     }
 }
 
+/* Chunks come by a connection of their own: they may overtake the answer to the request, and who waits for that drops
+ * all else. They are subscribed to by their very name: servers wait 2 s for that, and a wildcard does not count. */
+static int fetch_snapshot(struct bus_link *b, const char *name, FILE *file)
+{
+    struct ulid id = ask_fresh_id();
+    struct bus_link other = {0};
+    char chunks[64];
+    int status = bus_open(&other, b->k);
+
+    if (status)
+        return status;
+    snprintf(chunks, sizeof(chunks), "_CHUNKS.%s", ulid_text(&id).s);
+    nats_subscribe(other.nats, chunks, "");
+    int r = nats_flush(other.nats, other.until_us);
+
+    status =
+        r ? bus_failed(&other, r)
+          : bus_do(b, "STREAM.SNAPSHOT", name,
+                   json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK));
+    if (status == KITH_DONE)
+        status = write_chunks(&other, file);
+    bus_close(&other);
+    return status;
+}
+
 static int save(struct bus_link *b, const char *name, const json_t *config)
 {
     struct buf temporary = {0}, path = {0};
-    char what[160];
     FILE *file = fopen(grow_path(&temporary, b->k, name, "part"), "w");
-    int status = file ? KITH_DONE : grow_cannot("write", buf_cstr(&temporary), errno);
-
-    struct ulid id = ask_fresh_id();
-    char chunks[64];
+    int status =
+        file ? fetch_snapshot(b, name, file) : grow_cannot("write", buf_cstr(&temporary), errno);
 
     (void)config;
-    /* Subscribed by its very name: servers wait 2 s for that, and a wildcard does not count. */
-    snprintf(chunks, sizeof(chunks), "_CHUNKS.%s", ulid_text(&id).s);
-    nats_subscribe(b->nats, chunks, "");
-    snprintf(what, sizeof(what), "STREAM.SNAPSHOT.%s", name);
-    json_t *begun =
-        file ? bus_ask(b, what,
-                       json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK))
-             : NULL;
-
-    if (status == KITH_DONE)
-        status = begun ? write_chunks(b, chunks, file) : KITH_FAILED;
-    json_decref(begun);
     if (file)
         fclose(file);
     if (status == KITH_DONE) {
@@ -320,7 +328,7 @@ int bus_grow(struct kith *k)
     int made = file_make_folder(kith_word(k, 0), 0700);
     int status = made ? grow_cannot("make", kith_word(k, 0), -made) : check_hosts(k);
 
-    bool saved = false;
+    bool stopped = false, saved = false;
 
     if (status == KITH_DONE)
         status = bus_open(&b, k);
@@ -328,6 +336,7 @@ int bus_grow(struct kith *k)
         status = check_devices(k);
         if (status == KITH_DONE)
             status = change_bridge(k, COMMAND_KIND_STOP);
+        stopped = status == KITH_DONE;
         bus_renew(&b);
         if (status == KITH_DONE)
             status = save_all(&b);
@@ -347,5 +356,7 @@ int bus_grow(struct kith *k)
         kith_tell("streams that are missing now are safe in %s: say the same again to go on",
                   kith_word(k, 0));
     bus_close(&b);
-    return status ? status : change_bridge(k, COMMAND_KIND_START);
+    int started = status && (saved || !stopped) ? KITH_DONE : change_bridge(k, COMMAND_KIND_START);
+
+    return status ? status : started;
 }
