@@ -59,10 +59,12 @@ def profile(options: argparse.Namespace) -> Rows:
     for case, command in PROGRAMS.items():
         named(rows, case, command[:-1])
         row = rows.row(case, "the program takes more, at 99 Hz", "%", must=2, versus=bool(perf), own=True)
-        with tempfile.TemporaryDirectory() as folder, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
+        with tempfile.TemporaryDirectory() as folder, \
+                subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
             for _ in range(options.rounds or PAIRS):
                 row.kith_values.append(overhead(program, [PROFILER, str(program.pid), "60000"]))
                 if perf:
-                    row.peer_values.append(overhead(program, [perf, "record", "-q", "-B", "-N", "-e", "task-clock", "-F", "99", "--call-graph", "dwarf",
+                    row.peer_values.append(overhead(program, [perf, "record", "-q", "-B", "-N", "-e", "task-clock", "-F", "99",
+                                                              "--call-graph", "dwarf",
                                                               "-o", os.path.join(folder, "perf.data"), "-p", str(program.pid)]))
     return rows

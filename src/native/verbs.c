@@ -160,6 +160,7 @@ const struct native_verb native_verbs[] = {
     {"forget", METHOD_DELETE, "/api/v1/members/:", NULL},
     {"whoami", METHOD_GET, "/api/v1/whoami", NULL},
     {"logout", METHOD_DELETE, "/api/v1/whoami", NULL},
+    {"login", METHOD_GET, "/api/v1/login", NULL},
     {"login", METHOD_POST, "/api/v1/login", NULL},
     {"issuer list", METHOD_GET, "/api/v1/issuers", NULL},
     {"issuer rm", METHOD_DELETE, "/api/v1/issuers/:", NULL},

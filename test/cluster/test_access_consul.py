@@ -55,7 +55,8 @@ def sets_of_policies_decide_as_consul_says(cluster):
     for seed in range(int(os.environ.get("KITH_POLICY_SETS", "100"))):
         rng, rules = random.Random(seed), []
         for i, policy in enumerate(policies):
-            own = [(rng.choice(["key", "key_prefix", "key_prefix"]), rng.choice(["", *KEYS]), rng.choice(["read", "write", "write", "deny"]))
+            own = [(rng.choice(["key", "key_prefix", "key_prefix"]), rng.choice(["", *KEYS]),
+                    rng.choice(["read", "write", "write", "deny"]))
                    for _ in range(rng.randint(1, 3))]
             acl(peer, "PUT", "/policy/" + policy, {"Name": f"drawn-{i}", "Rules": as_text(own, rng.choice(["hcl", "json"]))})
             rules += own
@@ -87,7 +88,8 @@ def tokens_live_as_in_consul(cluster):
     expect("for others", acl(peer, "GET", "/token/" + made["AccessorID"])["SecretID"], "<hidden>")
     expect("to nobody", ask(peer, "GET", "/v1/acl/token/" + made["AccessorID"])[0], 403)
     acl(peer, "GET", "/tokens", token=secret, wanted=403)
-    expect("its service", [ask(peer, "PUT", "/v1/agent/service/register", secret, json.dumps({"Name": n}))[0] for n in ("web", "db")], [200, 403])
+    expect("its service",
+           [ask(peer, "PUT", "/v1/agent/service/register", secret, json.dumps({"Name": n}))[0] for n in ("web", "db")], [200, 403])
     expect("a tree with a key that it only reads", ask(peer, "DELETE", "/v1/kv/shop/?recurse", secret)[0], 403)
     acl(peer, "PUT", "/policy/" + policy["ID"], {"Name": "store", "Rules": rules})
     expect("renamed", acl(peer, "GET", "/policy/name/store")["Rules"], rules)
@@ -123,7 +125,8 @@ class Issuer(http.server.ThreadingHTTPServer):
         self.jwt, self.url, self.asked = jwt, "http://%s:%d" % self.server_address, {}
         self.claims = {"email": "ada@example.com", "groups": ["staff", "shop"]}
         key = rsa.generate_private_key(65537, 2048)
-        self.keys = {"RS256": key, "PS256": key, "ES256": ec.generate_private_key(ec.SECP256R1()), "EdDSA": ed25519.Ed25519PrivateKey.generate()}
+        self.keys = {"RS256": key, "PS256": key, "ES256": ec.generate_private_key(ec.SECP256R1()),
+                     "EdDSA": ed25519.Ed25519PrivateKey.generate()}
         self.stranger = ec.generate_private_key(ec.SECP256R1())
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -173,7 +176,8 @@ def log_in(cluster, folder):
     """`kith login`, with this test as the browser. Its exit status, and what it says."""
     peer = cluster.peers[0]
     command = [cluster.program("kith"), "login", f"http://{peer.addr}:{PORT}", "--dir", folder, "--timeout", "60s"]
-    with subprocess.Popen(command, env={**os.environ, "BROWSER": "true"}, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+    with subprocess.Popen(command, env={**os.environ, "BROWSER": "true"}, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
         said = process.stdout.readline() + process.stdout.readline()
         if "/authorize?" not in said:
             raise Failed("kith login: " + said)
@@ -210,8 +214,10 @@ def people_log_in_by_their_issuer(cluster):
     acl(peer, "GET", "/token/self", token=given["SecretID"], wanted=403)
     head, _, signature = issuer.id_token().split(".")
     for words, proof in (("expired", issuer.id_token(exp=int(time.time()) - 600)), ("expired", issuer.id_token(exp=None)),
-                         ("not good yet", issuer.id_token(nbf=int(time.time()) + 600)), ("another issuer", issuer.id_token(iss="https://else")),
-                         ("another client", issuer.id_token(aud="wiki")), ("another client", issuer.id_token(aud=["kith", "wiki"], azp="wiki")),
+                         ("not good yet", issuer.id_token(nbf=int(time.time()) + 600)),
+                         ("another issuer", issuer.id_token(iss="https://else")),
+                         ("another client", issuer.id_token(aud="wiki")),
+                         ("another client", issuer.id_token(aud=["kith", "wiki"], azp="wiki")),
                          ("not verified", issuer.id_token(email_verified=False)), ("does not have", issuer.id_token(kid="new")),
                          ("signature is wrong", issuer.id_token("ES256", issuer.stranger)), ("not signed", issuer.id_token("none")),
                          ("signature is wrong", ".".join([head, issuer.id_token(groups=["ops"]).split(".")[1], signature])),

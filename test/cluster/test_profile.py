@@ -85,11 +85,13 @@ def main():
         peer = cluster.peers[0]
         path = os.path.join(cluster.folder, "hot.yaml")
         with open(path, "w", encoding="utf-8") as file:
-            file.write(SERVICES % (cluster.program("test/hot-program"), os.path.join(os.path.dirname(os.path.abspath(__file__)), "hot_program.py")))
+            file.write(SERVICES % (cluster.program("test/hot-program"),
+                                   os.path.join(os.path.dirname(os.path.abspath(__file__)), "hot_program.py")))
         peer.kith("apply", path)
         peer.kith("stop", "py")
         cluster.wait_healthy(60, peer=peer, services=["c"])
-        return story(*on(cluster, the_hot_function_of_c_is_first, the_hot_function_of_python_is_first, the_daemon_of_another_host_is_profiled))
+        return story(*on(cluster, the_hot_function_of_c_is_first, the_hot_function_of_python_is_first,
+                         the_daemon_of_another_host_is_profiled))
 
 
 if __name__ == "__main__":

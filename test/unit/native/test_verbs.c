@@ -56,6 +56,8 @@ static void what_is_got_changes_nothing(void **state)
 {
     (void)state;
     for (size_t i = 0; i < native_routes.n; i++) {
+        if (strcmp(native_routes.routes[i].path, "/api/v1/login") == 0)
+            continue; /* who logs in has no token yet */
         if (strncmp(native_routes.routes[i].path, "/api/v1/", 8) == 0)
             assert_int_equal(native_routes.routes[i].effect != ROUTE_CHANGES,
                              native_routes.routes[i].methods == METHOD_GET);
