@@ -14,6 +14,7 @@
 #include "cmd/bus_grow.h"
 
 #include "base/subject.h"
+#include "cmd/bus_rule.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_wait.h"
 #include "control/bus/bus_service.h"
@@ -311,14 +312,20 @@ static int check_devices(struct kith *k)
                : status;
 }
 
-/* It would take streams that are away for removed, and make others of their names. */
-static int change_bridge(struct kith *k, enum command_kind kind)
+/* Kith's own services would take streams that are away for removed, and make others of their names. */
+static int change_helpers(struct kith *k, enum command_kind kind)
 {
-    struct change request = {.id = ask_fresh_id(), .kind = kind, .service = bytes_str(BUS_BRIDGE)};
+    static const char *const names[] = {BUS_BRIDGE, BUS_HELPER, BUS_RULE_HELPER,
+                                        BUS_RULE_DO_HELPER};
     int status = KITH_DONE;
 
-    if (bus_has_service(k, BUS_BRIDGE) && ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
-        status = wait_for_command(k, &request.id, ask_now() + GROW_WAIT_US);
+    for (size_t i = 0; status == KITH_DONE && i < sizeof(names) / sizeof(*names); i++) {
+        struct change request = {
+            .id = ask_fresh_id(), .kind = kind, .service = bytes_str(names[i])};
+
+        if (bus_has_service(k, names[i]) && ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
+            status = wait_for_command(k, &request.id, ask_now() + GROW_WAIT_US);
+    }
     return status;
 }
 
@@ -335,7 +342,7 @@ int bus_grow(struct kith *k)
     if (status == KITH_DONE && !nats_server(b.nats)->clustered) {
         status = check_devices(k);
         if (status == KITH_DONE)
-            status = change_bridge(k, COMMAND_KIND_STOP);
+            status = change_helpers(k, COMMAND_KIND_STOP);
         stopped = status == KITH_DONE;
         bus_renew(&b);
         if (status == KITH_DONE)
@@ -356,7 +363,7 @@ int bus_grow(struct kith *k)
         kith_tell("streams that are missing now are safe in %s: say the same again to go on",
                   kith_word(k, 0));
     bus_close(&b);
-    int started = status && (saved || !stopped) ? KITH_DONE : change_bridge(k, COMMAND_KIND_START);
+    int started = status && (saved || !stopped) ? KITH_DONE : change_helpers(k, COMMAND_KIND_START);
 
     return status ? status : started;
 }

@@ -17,18 +17,19 @@ static int make_room(struct bus_link *b, const char *name)
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
     json_t *info = bus_try(b, what, NULL, &refusal);
-    json_int_t last =
-        json_integer_value(json_object_get(json_object_get(info, "state"), "last_seq"));
+    json_int_t messages =
+        json_integer_value(json_object_get(json_object_get(info, "state"), "messages"));
 
     json_decref(info);
     if (!info)
         return refusal.code == 404
                    ? KITH_DONE
                    : kith_failed("%s: the message bus does not say what it has", name);
-    return last ? kith_failed(
-                      "%s was made anew meanwhile, and has messages: its former ones stay in %s",
-                      name, kith_word(b->k, 0))
-                : bus_do(b, "STREAM.DELETE", name, NULL);
+    return messages
+               ? kith_failed(
+                     "%s was made anew meanwhile, and has messages: its former ones stay in %s",
+                     name, kith_word(b->k, 0))
+               : bus_do(b, "STREAM.DELETE", name, NULL);
 }
 
 static int send_chunks(struct bus_link *b, const char *to, FILE *file)
@@ -159,12 +160,25 @@ static int for_saved(struct bus_link *b, const char *ending,
     return status;
 }
 
+/* Before all others: `kith send --after` makes their stream anew, once the queue that it sends to is there. */
+static int bring_back_delays(struct bus_link *b)
+{
+    struct buf path = {0};
+    bool saved = access(grow_path(&path, b->k, BUS_LATER, "snapshot"), F_OK) == 0;
+
+    buf_deinit(&path);
+    b->until_us = ask_now() + GROW_START_MS * KITH_MS;
+    return saved ? bring_back(b, BUS_LATER) : KITH_DONE;
+}
+
 /* All take messages again before anybody waits for copies. */
 int grow_restore(struct bus_link *b)
 {
     unsigned n = 0;
-    int status = for_saved(b, ".snapshot", bring_back, &n);
+    int status = bring_back_delays(b);
 
+    if (status == KITH_DONE)
+        status = for_saved(b, ".snapshot", bring_back, &n);
     if (status == KITH_DONE)
         status = for_saved(b, ".restored", finish_one, &n);
     if (status == KITH_DONE)

@@ -125,7 +125,10 @@ def one_server_becomes_three(cluster):
     with open(path, "w", encoding="utf-8") as f:
         f.write(re.sub(r" mqtt \{.*?\n +\}|, mqtt: 8883", "", first.kith("service", "kith-nats", "--file"), flags=re.DOTALL))
     first.kith("apply", path, "--wait", "--timeout", "60s", timeout=90)
+    first.kith("queue", "new", "alarms")
+    first.kith("send", "alarms", "wake up", "--after", "3s")
     first.kith("messages", "grow", copy, timeout=150)
+    expect("what was to come later", first.kith("receive", "alarms", "--ack", "--count", "1", "--timeout", "60s", timeout=90), "wake up\n")
     expect("what is left of the copy", os.listdir(copy), [])
     first.kill_host()
     expect("the others", second.kith("receive", "mail", "--ack", "--count", "3", "--timeout", "60s", timeout=90),
