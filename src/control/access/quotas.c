@@ -127,7 +127,7 @@ static const char *keys_excess(const struct turn *t, struct bytes payload,
         return arena_printf(
             mem,
             "the roles of this token allow %llu bytes of keys and values, and this would make %lld",
-            (unsigned long long)limits->bytes, (long long)(used.bytes + more.bytes));
+            (unsigned long long)limits->bytes, (long long)used.bytes + more.bytes);
     return NULL;
 }
 
