@@ -15,6 +15,7 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from bus_nurse import Nurse  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from nats import Nats, Refused  # noqa: E402
@@ -301,7 +302,7 @@ def the_disks_are_full(cluster):
 
 
 def main():
-    with Cluster(4, net=NET) as cluster, disks(cluster):
+    with Cluster(4, net=NET) as cluster, disks(cluster), Nurse(cluster):
         begin(cluster)
         return story(*on(cluster, one_becomes_three, daemons_are_upgraded, servers_are_restarted, processes_are_killed, advisories_are_lost,
                          the_power_fails, a_host_is_replaced, a_client_never_reads, the_disks_are_full))

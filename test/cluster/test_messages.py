@@ -9,6 +9,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from bus_nurse import Nurse  # noqa: E402
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from nats import Nats, Refused  # noqa: E402
@@ -494,7 +495,8 @@ def main():
         steps = (it_starts_by_itself, services_have_rights, topics_and_subjects_are_one, people_use_a_queue,
                  some_come_first_and_some_later, rules_follow_streams, many_die_at_once, letters_of_any_stream_die,
                  functions_are_called, a_host_dies)
-        result = story(*on(cluster, *steps))
+        with Nurse(cluster):
+            result = story(*on(cluster, *steps))
         cluster.peers[0].kith("stop", "--all", timeout=90)
         return result
 
