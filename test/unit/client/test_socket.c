@@ -140,10 +140,17 @@ static void work_is_shared_and_results_are_gathered(void **state)
     told(p, workers, 2);
     struct kith_reader *k = kith_open(p->path);
     void *s = open_socket(k, context, ZMQ_PUSH);
-    for (int n = 0; n < 20; n++) /* the first go to whom the connection stands */
+    int jobs[2] = {0}; /* all go to one worker for as long as only its connection stands */
+    for (int64_t until_ms = place_now_ms() + WAIT_MS; !jobs[0] || !jobs[1];) {
+        zmq_pollitem_t items[] = {{.socket = workers[0].socket, .events = ZMQ_POLLIN},
+                                  {.socket = workers[1].socket, .events = ZMQ_POLLIN}};
+        assert_true(place_now_ms() < until_ms);
         say(s, "job");
-    hear(workers[0].socket, "job");
-    hear(workers[1].socket, "job");
+        assert_int_equal(zmq_poll(items, 2, WAIT_MS), 1);
+        int got = items[0].revents ? 0 : 1;
+        hear(workers[got].socket, "job");
+        jobs[got]++;
+    }
     zmq_close(s);
     struct instance source = serve(context, ZMQ_PUSH);
     told(p, &source, 1);
