@@ -3,6 +3,7 @@
  * cgroup-v2.rst of the kernel's documentation. */
 #include "cmd/earn_serve.h"
 
+#include "shell/confine.h"
 #include "store/file.h"
 
 #include <dirent.h>
@@ -59,9 +60,9 @@ static void rank_group(long pid, const struct rank *rank)
 
         if (!group || !name || strcmp(name + 1, rank->instance) != 0)
             continue;
-        snprintf(path, sizeof(path), "/sys/fs/cgroup/%.*s%s/cpu.idle", (int)(group - kinds - 1),
-                 kinds + 1, group + 1);
-        put(path, rank->idle ? "1" : "0");
+        snprintf(path, sizeof(path), "/sys/fs/cgroup/%.*s%s", (int)(group - kinds - 1), kinds + 1,
+                 group + 1);
+        confine_set_idle(path, rank->idle);
     }
     buf_deinit(&text);
 }
@@ -123,9 +124,11 @@ bool idle_keep(struct api *a, const char *service)
         if (pid <= 1 || strcmp(text_in(one, "node_name"), a->place->host) != 0 ||
             (!rank.idle && strcmp(text_in(one, "state"), "stopping") != 0))
             continue;
-        some = true;
         if (sched_getscheduler((pid_t)pid) == (rank.idle ? SCHED_OTHER : SCHED_IDLE))
             rank_process(pid, &rank, 0);
+        else if (!some)
+            rank_group(pid, &rank); /* its neighbours may have come or gone */
+        some = true;
     }
     json_decref(all);
     return some;

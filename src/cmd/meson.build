@@ -79,7 +79,7 @@ programs += {'kith-bus': {
 # The same again, with a client of HTTP, for `kith earn`. It is in a package of its own.
 programs += {'kith-earn': {
     'sources': files('earn_api.c', 'earn_decider.c', 'earn_fetch.c', 'earn_idle.c', 'earn_loan.c', 'earn_poller.c', 'earn_pools.c', 'earn_settings.c', 'earn_show.c', 'earn_status.c', 'earn_verbs.c') +
-               files('bus_show.c', 'kith_bus.c'),
+               files('bus_show.c', 'kith_bus.c', '../shell/cgroup.c', '../shell/confine.c'),
     'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, kith_earn_dep, curl, jansson, sodium, threads],
     'install': get_option('libexecdir') / 'kith',
 }}

@@ -1,5 +1,6 @@
 #include "shell/confine.h"
 #include "shell/cgroup.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -17,6 +18,7 @@
 
 #define FOLDER    "kith-instances"
 #define SCOPE     "/system.slice/" FOLDER ".scope"
+#define HOLD      "hold"
 #define PERIOD_US 100000u /* the kernel's own for processor time */
 
 static const char *const names[CONFINE_KINDS] = {"processors", "memory", "processes"};
@@ -53,7 +55,7 @@ static int put_number(const char *dir, const char *file, uint64_t value)
 /* A small file, whole; empty when there is none. */
 static void get(char *ret, size_t size, const char *dir, const char *file)
 {
-    char path[PATH_MAX + 64];
+    char path[PATH_MAX + 512];
     snprintf(path, sizeof path, "%s/%s", dir, file);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t got = fd >= 0 ? read(fd, ret, size - 1) : 0;
@@ -130,7 +132,7 @@ static void ask_for_scope(void)
 static int enter_scope(const char *above)
 {
     char hold[PATH_MAX + 8];
-    snprintf(hold, sizeof hold, "%s/hold", above);
+    snprintf(hold, sizeof hold, "%s/" HOLD, above);
     for (int tries = 0; tries < 50; tries++) {
         if ((mkdir(hold, 0755) == 0 || errno == EEXIST) && put(hold, "cgroup.procs", "0") == 0)
             return 0;
@@ -150,6 +152,60 @@ static int prepare_v2(const char *above, const char *root, const struct cgroup_m
     return put(top, "cgroup.subtree_control", controllers) != 0 ||
            (mkdir(above, 0755) != 0 && errno != EEXIST) ||
            put(above, "cgroup.subtree_control", controllers) != 0;
+}
+
+/* ---- what runs only when nothing else does ---- */
+
+static bool is_idle(const char *dir)
+{
+    char text[4];
+    get(text, sizeof text, dir, "cpu.idle");
+    return text[0] == '1';
+}
+
+static void set_idle(const char *dir, bool idle)
+{
+    if (is_idle(dir) != idle)
+        (void)put(dir, "cpu.idle", idle ? "1" : "0"); /* Linux has it since 5.15 */
+}
+
+static bool all_are_idle(const char *above)
+{
+    DIR *groups = opendir(above);
+    bool all = groups != NULL;
+    for (const struct dirent *e; all && (e = readdir(groups)) != NULL;) {
+        char dir[PATH_MAX + 264], pids[4];
+        if (e->d_type != DT_DIR || e->d_name[0] == '.' || strcmp(e->d_name, HOLD) == 0)
+            continue;
+        snprintf(dir, sizeof dir, "%s/%s", above, e->d_name);
+        get(pids, sizeof pids, dir, "cgroup.procs");
+        all = pids[0] == '\0' || is_idle(dir);
+    }
+    if (groups != NULL)
+        closedir(groups);
+    return all;
+}
+
+void confine_set_idle(const char *dir, bool idle)
+{
+    char above[PATH_MAX];
+    const char *name = strrchr(dir, '/');
+    if (name == NULL)
+        return;
+    set_idle(dir, idle);
+    snprintf(above, sizeof above, "%.*s", (int)(name - dir), dir);
+    set_idle(above, idle && all_are_idle(above));
+}
+
+static void end_idling(const char *root)
+{
+    struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
+    unsigned n = cgroup_mounts(root, mounts);
+    for (unsigned i = 0; i < n; i++) {
+        char above[PATH_MAX];
+        (mounts[i].v2 ? find_v2 : find_v1)(above, root, &mounts[i]);
+        set_idle(above, false);
+    }
 }
 
 /* ---- one instance's ---- */
@@ -244,6 +300,7 @@ int confine_make(struct confined *ret, const char *root, const struct usage_limi
             confine_remove(ret);
             return 1;
         }
+        set_idle(above, false);
     }
     return 0;
 }
@@ -256,6 +313,7 @@ int confine_place(char ret[PATH_MAX], const char *root, const char *name)
     snprintf(path, sizeof path, "%s%s", root, top.point);
     if (statfs(path, &s) != 0)
         return 1;
+    end_idling(root);
     if (s.f_type != CGROUP2_SUPER_MAGIC) { /* v1, or both: relative to this process's own */
         snprintf(ret, PATH_MAX, FOLDER "/%s", name);
         return 0;

@@ -35,6 +35,11 @@ int confine_place(char ret[PATH_MAX], const char *root, const char *name);
 /* The calling process goes into it, and what it starts will be there, too. 0, or 1 with errno. */
 int confine_enter(const struct confined *c);
 
+/* Has the instance whose group for the processor is `dir` run only when nothing else wants to (cpu.idle), or as usual
+ * again. The kernel shares between neighbours, level by level, so towards services without limits it is the group
+ * above all instances' that counts. That one is idle for as long as all that run in it are; a new group ends that. */
+void confine_set_idle(const char *dir, bool idle);
+
 /* Something in it was killed because it needed more memory than its limit. */
 bool confine_ran_out(const struct confined *c);
 

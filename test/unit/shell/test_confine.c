@@ -92,6 +92,36 @@ static void v2_has_one_group_for_all(void **state)
     free(root);
 }
 
+static void the_group_above_is_idle_while_all_that_run_in_it_are(void **state)
+{
+    (void)state;
+    char *root = rig_folder(), why[256];
+    struct confined pool, gone, shop;
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/proc/self/cgroup", "0::/\n");
+    put(root, "/sys/fs/cgroup/cgroup.controllers", "cpu memory pids\n");
+    assert_int_equal(confine_make(&pool, root, &all, "pool", why, sizeof why), 0);
+    assert_int_equal(confine_make(&gone, root, &all, "gone", why, sizeof why), 0);
+    assert_int_equal(confine_enter(&pool), 0);
+    confine_set_idle(pool.dirs[CONFINE_CPU], true);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/pool/cpu.idle", "1");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "1");
+
+    assert_int_equal(confine_make(&shop, root, &all, "shop", why, sizeof why), 0);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "0");
+    assert_int_equal(confine_enter(&shop), 0);
+    confine_set_idle(pool.dirs[CONFINE_CPU], true);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "0");
+
+    put(root, "/sys/fs/cgroup/kith-instances/shop/cgroup.procs", "");
+    confine_set_idle(pool.dirs[CONFINE_CPU], true);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "1");
+    confine_set_idle(pool.dirs[CONFINE_CPU], false);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/cpu.idle", "0");
+    rig_remove(root);
+    free(root);
+}
+
 /* On a hybrid host v2 is mounted, too, and has no controllers. */
 static void what_a_host_cannot_limit_it_says(void **state)
 {
@@ -180,6 +210,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(v1_has_a_group_for_each_limit_below_the_daemons),
         cmocka_unit_test(v2_has_one_group_for_all),
+        cmocka_unit_test(the_group_above_is_idle_while_all_that_run_in_it_are),
         cmocka_unit_test(what_a_host_cannot_limit_it_says),
         cmocka_unit_test(who_needs_more_memory_is_killed_and_that_is_known),
         cmocka_unit_test(a_sweep_ends_what_is_left_in_a_group),
