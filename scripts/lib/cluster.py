@@ -15,6 +15,9 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 POLL_S = 0.02
+# In scripts/test most looks start a kith with sanitizers, and fifty of those a second would take a processor from all the rest. So a
+# wait that lasts looks less often, down to this. Benchmarks, which time their waits, keep to POLL_S.
+SLOWEST_POLL_S = 0.25 if "KITH_RELEASE" in os.environ else 0
 SKIPPED = 77  # exit status of a test program that could do nothing here
 # What a daemon frees is given out again soon, so that one built with AddressSanitizer grows only when it leaks.
 SANITIZER = "quarantine_size_mb=1:thread_local_quarantine_size_kb=64"
@@ -30,7 +33,8 @@ class Skipped(Exception):
 
 def wait(what, look, seconds, poll_s=POLL_S):
     """Polls look() until it returns something true, which is returned; Failed after `seconds`."""
-    end = time.monotonic() + seconds
+    start = time.monotonic()
+    end = start + seconds
     last = None
     while True:
         try:
@@ -41,7 +45,8 @@ def wait(what, look, seconds, poll_s=POLL_S):
             last = e
         if time.monotonic() > end:
             raise Failed("waited %g s in vain for: %s%s" % (seconds, what, " (%s)" % last if last else ""))
-        time.sleep(poll_s)
+        slower = min(SLOWEST_POLL_S, (time.monotonic() - start) / 6) if poll_s == POLL_S else 0
+        time.sleep(max(poll_s, slower))
 
 
 def expect(what, found, wanted):

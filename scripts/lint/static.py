@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """scripts/lint/static.py [--deep]: clang-tidy (.clang-tidy) and cppcheck find nothing in src/.
 
-By default clang-tidy looks only at sources that one of the last 50 commits changed, or that are not committed yet, the latest first,
-and begins with none after a minute. With --deep it looks at all, and its analyzer follows six times as many paths through a function,
-which takes minutes.
+By default they look only at sources that one of the last 50 commits changed, or that are not committed yet, the latest first,
+and begin with none after a minute. With --deep they look at all, and clang-tidy's analyzer follows six times as many paths through a
+function, which takes minutes.
 A file that was clean is looked at again only when it, a header that it includes, or the configuration changed;
 what is known is kept in build/.static/.
 """
@@ -122,7 +122,7 @@ def check(root, build, deep):
     problems = []
     wanted = [s for s in (sorted(prints) if deep else recent(root)) if s in prints and s not in clean]
     until = float("inf") if deep else time.monotonic() + BUDGET_S
-    left = 0
+    left, tidy_ones = 0, []
     for source, said in tidy(root, build, wanted, DEEP_PATHS if deep else PATHS, until):
         if said is None:
             left += 1
@@ -130,12 +130,14 @@ def check(root, build, deep):
         if said:
             problems.append(said.strip())
             continue
-        clean[source] = prints[source]
-        with open(path, "w", encoding="utf-8") as file:  # at once: a run that is cut off is not lost
-            json.dump(clean, file, indent=1, sort_keys=True)
+        tidy_ones.append(source)
     if left:
-        print(f"clang-tidy did not look at {left} of {len(wanted)} sources in {BUDGET_S} s: scripts/soak static looks at all")
-    words = cppcheck(root, build, sorted(prints))
+        print(f"{left} of {len(wanted)} sources were not looked at in {BUDGET_S} s: scripts/soak static looks at all")
+    words = cppcheck(root, build, sorted(prints) if deep else tidy_ones) if deep or tidy_ones else ""
+    if not words:
+        clean.update((source, prints[source]) for source in tidy_ones)
+        with open(path, "w", encoding="utf-8") as file:
+            json.dump(clean, file, indent=1, sort_keys=True)
     return problems + ([words.strip()] if words else [])
 
 
