@@ -241,14 +241,8 @@ static void drop(struct confirms *c, uint32_t index)
     c->items[index] = c->items[--c->count];
 }
 
-static void succeed(struct turn *t, const struct tombstone_gc *w)
-{
-    struct incoming in = asker(w);
-
-    turn_reply(t, &in, w->kind, buf_bytes(&w->payload), w->token);
-}
-
-static void say_missing(const struct context *c, struct tombstone_gc *w, struct buf *out)
+/* Returns how many there are. */
+static uint32_t say_missing(const struct context *c, struct tombstone_gc *w, struct buf *out)
 {
     uint32_t missing = 0;
 
@@ -268,6 +262,40 @@ static void say_missing(const struct context *c, struct tombstone_gc *w, struct 
         buf_printf(out, " and %u more", missing - NAMES_SHOWN);
     if (!missing)
         buf_str(out, "there are no other members");
+    return missing;
+}
+
+/* `all` does not wait for hosts that count as dead, but one that is only cut off goes on without the change: where the
+ * answer is a sentence, it names them. */
+static void name_the_absent(const struct context *c, struct tombstone_gc *w)
+{
+    struct buf missing = {0};
+    struct arena mem = {0};
+    struct wire_error err;
+    struct done says;
+
+    if (say_missing(c, w, &missing) && !done_decode(&says, buf_bytes(&w->payload), &mem, &err)) {
+        const char *text = arena_printf(
+            &mem,
+            BYTES_FMT
+            ", but not yet at %s: a host that is only cut off goes on without this until the cut heals",
+            BYTES_ARG(says.text), buf_cstr(&missing));
+
+        says.text = wire_text_clip(bytes_str(text), DONE_TEXT_MAX);
+        buf_reset(&w->payload);
+        done_encode(&w->payload, &says);
+    }
+    buf_deinit(&missing);
+    arena_deinit(&mem);
+}
+
+static void succeed(const struct context *c, struct turn *t, struct tombstone_gc *w)
+{
+    struct incoming in = asker(w);
+
+    if (w->ack.kind == ACK_KIND_ALL && w->kind == WIRE_DONE)
+        name_the_absent(c, w);
+    turn_reply(t, &in, w->kind, buf_bytes(&w->payload), w->token);
 }
 
 static void give_up(const struct context *c, struct turn *t, struct tombstone_gc *w)
@@ -294,7 +322,7 @@ kith_time confirm_settle(struct context *c, struct turn *t)
         struct tombstone_gc *w = all->items[k];
 
         if (is_enough(c, w)) {
-            succeed(t, w);
+            succeed(c, t, w);
             drop(all, k);
         } else if (t->now_us >= w->until_us) {
             give_up(c, t, w);
