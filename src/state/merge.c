@@ -51,13 +51,13 @@ static const struct table_law laws[] = {
     [TABLE_ID_BATCH] = {&batch_row_struct, RULE_MAJOR, false, 16, 16},
     [TABLE_ID_DECISION] = {&decision_row_struct, RULE_MAJOR, false, 1, 32},
     [TABLE_ID_VOTERS] = {&voters_row_struct, RULE_MAJOR, false, 1, 32},
-    [TABLE_ID_SECRET] = {&secret_row_struct, RULE_MAJOR, false, 1, 64},
+    [TABLE_ID_SECRET] = {&secret_row_struct, RULE_MAJOR, true, 1, 64},
     [TABLE_ID_SEALING_KEY] = {&sealing_key_row_struct, RULE_STAMP, false, 65, 65},
     [TABLE_ID_PAST_EDGES] = {&past_edges_row_struct, RULE_STAMP, false, 16, 16},
     [TABLE_ID_ROTATION] = {/* by key */ NULL, RULE_MAJOR, false, 1, 32},
     [TABLE_ID_ROTATED] = {&rotated_row_struct, RULE_OWN, false, 16, 16},
     [TABLE_ID_TRIAL] = {&trial_row_struct, RULE_STAMP, false, 16, 16},
-    [TABLE_ID_FLAG] = {/* by key */ NULL, RULE_MAJOR, false, 1, STATE_KEY_MAX},
+    [TABLE_ID_FLAG] = {/* by key */ NULL, RULE_MAJOR, true, 1, STATE_KEY_MAX},
     [TABLE_ID_FLAG_TALLY] = {&flag_tally_row_struct, RULE_OWN, false, 17, 79},
     [TABLE_ID_BRIDGE] = {&bridge_row_struct, RULE_MAJOR, false, 1, 64},
     [TABLE_ID_REMOTE] = {&remote_service_struct, RULE_STAMP, false, 1, STATE_KEY_MAX},
@@ -101,9 +101,12 @@ const struct wire_struct *table_value(enum table_id table)
     return law_of(table)->value;
 }
 
-static bool keeps_conflicts(enum table_id table)
+static bool keeps_conflicts(const struct row *row)
 {
-    return law_of(table)->keeps_conflicts;
+    /* The other rows of that table say how far roll-outs are, which peers decide. */
+    if (row->table == TABLE_ID_FLAG && !bytes_starts(row->key, bytes_str("flag/")))
+        return false;
+    return law_of(row->table)->keeps_conflicts;
 }
 
 bool row_is_tombstone(const struct row *row)
@@ -285,9 +288,27 @@ static bool knew(const struct row *winner, const struct row *loser, struct arena
     return false;
 }
 
+/* Peers seal a secret again under the same major, which is when its value was set. Nothing is lost with such a write
+ * when the winner has that value, or knew of it. */
+static bool is_sealed_again_in_vain(const struct row *winner, const struct row *loser,
+                                    struct arena *mem)
+{
+    uint64_t set = loser->version.major;
+
+    if (loser->table != TABLE_ID_SECRET || decode_again(loser, mem).based_on.major != set)
+        return false;
+    struct record r = decode_again(winner, mem);
+    bool known = winner->version.major == set || r.based_on.major >= set;
+
+    for (uint32_t i = 0; i < r.seen_n; i++)
+        known = known || r.seen[i].version.major >= set;
+    return known;
+}
+
 bool row_conflicts(const struct row *winner, const struct row *loser, struct arena *mem)
 {
-    if (!keeps_conflicts(winner->table) || row_same_content(winner, loser))
+    if (!keeps_conflicts(winner) || row_same_content(winner, loser) ||
+        is_sealed_again_in_vain(winner, loser, mem))
         return false;
     return !knew(winner, loser, mem);
 }
@@ -314,7 +335,7 @@ void row_build_on(struct record *record, const struct row *held, struct arena *m
         return;
     record->based_on = held->version;
     record->based_on_origin = held->origin;
-    if (!keeps_conflicts(held->table))
+    if (!keeps_conflicts(held))
         return;
 
     struct record before = decode_again(held, mem);

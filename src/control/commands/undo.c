@@ -1,11 +1,14 @@
 #include "control/commands/undo.h"
 
+#include "control/catalog/flag_rows.h"
 #include "control/catalog/patterns.h"
 #include "control/catalog/realm_rows.h"
 #include "control/catalog/service_status.h"
 #include "control/catalog/versions.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
+#include "wire/gen/flag.h"
+#include "wire/gen/secret.h"
 #include "wire/text.h"
 
 #include <string.h>
@@ -84,6 +87,30 @@ static struct bytes key_text(const struct row *row, struct arena *mem)
                : wire_text_make(mem, v.value, CONFLICT_INFO_LOST_MAX);
 }
 
+static struct bytes secret_text(const struct row *row, struct arena *mem)
+{
+    struct secret_row v;
+    struct wire_error err;
+
+    if (secret_row_decode(&v, row->value, mem, &err) || !v.set_by.len)
+        return bytes_str("a value");
+    return bytes_str(arena_printf(mem, "a value set by " BYTES_FMT, BYTES_ARG(v.set_by)));
+}
+
+static struct bytes flag_text(const struct row *row, struct arena *mem)
+{
+    struct flag_row v;
+    struct wire_error err;
+
+    if (flag_row_decode(&v, row->value, mem, &err))
+        return (struct bytes){0};
+    const char *text = arena_printf(
+        mem, BYTES_FMT " with %u rule%s%s", BYTES_ARG(v.spec.value.text), (unsigned)v.spec.rules_n,
+        v.spec.rules_n == 1 ? "" : "s", v.spec.trial.values_n ? " and a trial" : "");
+
+    return wire_text_make(mem, bytes_str(text), CONFLICT_INFO_LOST_MAX);
+}
+
 static struct bytes in_words(const struct state *state, const struct row *row, struct arena *mem)
 {
     if (!row)
@@ -99,6 +126,10 @@ static struct bytes in_words(const struct state *state, const struct row *row, s
         return name_text(row, mem);
     case TABLE_ID_KEY:
         return key_text(row, mem);
+    case TABLE_ID_SECRET:
+        return secret_text(row, mem);
+    case TABLE_ID_FLAG:
+        return flag_text(row, mem);
     default:
         return bytes_str(arena_printf(mem, "%zu bytes, hash %016llx", row->value.len,
                                       (unsigned long long)row->hash));
@@ -126,8 +157,11 @@ static struct bytes about(const struct context *c, const struct row *row, struct
 
     if (s)
         return s->row.name;
-    if (row->table == TABLE_ID_NAME || row->table == TABLE_ID_CLUSTER || row->table == TABLE_ID_KEY)
+    if (row->table == TABLE_ID_NAME || row->table == TABLE_ID_CLUSTER ||
+        row->table == TABLE_ID_KEY || row->table == TABLE_ID_SECRET)
         return wire_text_make(mem, row->key, CONFLICT_INFO_ABOUT_MAX);
+    if (row->table == TABLE_ID_FLAG)
+        return wire_text_make(mem, flag_rows_name(row->key), CONFLICT_INFO_ABOUT_MAX);
     memcpy(id.b, row->key.data, row->key.len < sizeof(id.b) ? row->key.len : sizeof(id.b));
     return bytes_str(arena_printf(mem, "%s", ulid_text(&id).s));
 }
@@ -143,8 +177,9 @@ static struct bytes held_by(const struct context *c, const struct turn *t, const
     struct bytes name = s ? s->row.name : lost->key;
     struct row row = {0};
     struct realm of;
+    bool is_local = lost->table == TABLE_ID_SECRET || lost->table == TABLE_ID_FLAG;
 
-    while (realm_rows_next(t->state, &row, &of, mem)) {
+    while (!is_local && realm_rows_next(t->state, &row, &of, mem)) {
         bool is_in = lost->table == TABLE_ID_KEY
                          ? prefixes_match(of.row.keys, of.row.keys_n, lost->key)
                          : realm_has(&of.row, name);

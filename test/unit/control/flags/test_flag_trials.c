@@ -224,9 +224,33 @@ static void test_what_readers_could_not_follow_is_refused(void **state)
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+/* One side ends the roll-out and the other one begins it anew: the rows of roll-outs are no conflict. */
+static void a_flag_that_lost_behind_a_cut_is_a_conflict(void **state)
+{
+    struct flag_spec rolled = spec;
+
+    (void)state;
+    world_isolate(world, 2);
+    spec = (struct flag_spec){.name = spec.name, .value = yes};
+    put(2, /* anew= */ false);
+    spec = rolled;
+    put(0, /* anew= */ true);
+    world_heal(world, 0, 2);
+    world_heal(world, 1, 2);
+    world_pass(world, KITH_SEC);
+    const struct conflict_list *all =
+        world_question(world, 2, WIRE_GET_CONFLICTS, &(struct get_conflicts){0});
+
+    assert_int_equal(all->conflicts_n, 1);
+    assert_true(bytes_equal_str(all->conflicts->about, "new"));
+    assert_true(bytes_equal_str(all->conflicts->lost, "true with 0 rules"));
+    assert_true(bytes_equal_str(all->conflicts->held, "false with 0 rules and a trial"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_flag_that_lost_behind_a_cut_is_a_conflict, begin, end),
         STORY(test_twice_the_errors_are_withdrawn_within_a_minute),
         STORY(test_a_step_needs_its_time_and_its_reports),
         STORY(test_a_withdrawal_on_one_side_of_a_cut_counts_over_later_steps),

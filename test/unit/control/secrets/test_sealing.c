@@ -266,6 +266,11 @@ static void heal(struct world *w)
     }
 }
 
+static const struct conflict_list *conflicts_at(struct world *w, unsigned node)
+{
+    return world_question(w, node, WIRE_GET_CONFLICTS, &(struct get_conflicts){0});
+}
+
 static void test_sealing_again_does_not_undo_what_was_done_behind_a_cut(void **state)
 {
     struct world *w = begin(4);
@@ -286,7 +291,32 @@ static void test_sealing_again_does_not_undo_what_was_done_behind_a_cut(void **s
         assert_string_equal(at(w, k, "changed"), "new");
         assert_int_equal(row_of(w, k, "changed").generation, 2);
         assert_null(state_get(w->nodes[k].state, TABLE_ID_SECRET, bytes_str("removed")));
+        assert_int_equal(conflicts_at(w, k)->conflicts_n, 0);
     }
+    world_free(w);
+}
+
+static void test_a_value_that_lost_behind_a_cut_is_a_conflict(void **state)
+{
+    struct world *w = begin(3);
+
+    (void)state;
+    set(w, 0, "db", "first");
+    set(w, 1, "db", "second");
+    assert_int_equal(conflicts_at(w, 0)->conflicts_n, 0);
+    world_isolate(w, 2);
+    set(w, 2, "db", "lost");
+    set(w, 0, "db", "held");
+    heal(w);
+    world_pass(w, SETTLED);
+    const struct conflict_list *all = conflicts_at(w, 2);
+
+    assert_string_equal(at(w, 2, "db"), "held");
+    assert_int_equal(all->conflicts_n, 1);
+    assert_true(bytes_equal_str(all->conflicts->about, "db") && !all->conflicts->can_undo);
+    assert_true(bytes_equal_str(all->conflicts->lost_by, "c") &&
+                bytes_equal_str(all->conflicts->held_by, "a"));
+    assert_true(bytes_starts(all->conflicts->lost, bytes_str("a value")));
     world_free(w);
 }
 
@@ -350,6 +380,7 @@ int main(void)
         cmocka_unit_test(test_what_is_refused),
         cmocka_unit_test(test_a_newcomer_waits_until_it_is_sealed_to_it),
         cmocka_unit_test(test_a_former_host_cannot_open_what_is_there_then),
+        cmocka_unit_test(test_a_value_that_lost_behind_a_cut_is_a_conflict),
         cmocka_unit_test(test_sealing_again_does_not_undo_what_was_done_behind_a_cut),
         cmocka_unit_test(test_seeds),
     };
