@@ -1,6 +1,7 @@
 #include "cmd/earn_api.h"
 
 #include "cmd/kith_ask.h"
+#include "cmd/kith_login.h"
 #include "earn/raw_json.h"
 #include "state/hash.h"
 #include "store/file.h"
@@ -45,6 +46,19 @@ static const char *token_file_of(struct kith *k, const char *folder)
     if (elsewhere || (access(own, F_OK) == 0 && (serves || access(daemons, R_OK) != 0)))
         return own;
     return daemons;
+}
+
+/* A login is a person's, and ends: the service does not take one that it finds in its user's folder. */
+static const char *given_token(struct kith *k)
+{
+    const char *given = getenv("KITH_TOKEN"), *ret = NULL;
+    bool serves = strcmp(k->verb->name, "earn serve") == 0;
+    struct buf token = {0};
+
+    if ((!serves || (given && *given)) && login_read_token(k, &token))
+        ret = arena_str(&k->mem, buf_bytes(&token));
+    buf_deinit(&token);
+    return ret;
 }
 
 /* A daemon answers HTTP at its own address, unless it was told otherwise. */
@@ -98,6 +112,9 @@ int api_find(struct api_place *ret, struct kith *k)
 
     *ret = (struct api_place){.folder = folder && *folder ? folder : EARN_FOLDER};
     ret->token_file = token_file_of(k, ret->folder);
+    ret->token = given_token(k);
+    if (ret->token && strpbrk(ret->token, "\r\n"))
+        return kith_failed("the token is damaged: it is one line");
     read_line(&url, arena_printf(&k->mem, "%s/kith.url", ret->folder));
     url.len -= url.len && url.data[url.len - 1] == '/';
     ret->url = arena_str(&k->mem, buf_bytes(&url));
@@ -141,7 +158,7 @@ static void explain(struct api *a)
     if (!a->fetch.status)
         text_keep_printf(a->why, sizeof(a->why), "kithd cannot be asked at %s: %s", a->place->url,
                          a->fetch.why);
-    else if (a->fetch.status == 403 && access(a->place->token_file, R_OK) != 0)
+    else if (a->fetch.status == 403 && !a->place->token && access(a->place->token_file, R_OK) != 0)
         text_keep_printf(a->why, sizeof(a->why),
                          "this needs the token in %s, which you cannot read", a->place->token_file);
     else
@@ -158,7 +175,10 @@ long api_ask(struct api *a, const char *method, struct bytes body, const char *p
     va_start(args, path);
     buf_vprintf(&url, path, args);
     va_end(args);
-    read_line(&token, a->place->token_file); /* each time: it may have been renewed */
+    if (a->place->token)
+        buf_str(&token, a->place->token);
+    else /* each time: it may have been renewed */
+        read_line(&token, a->place->token_file);
     buf_printf(&bearer, "Bearer %s", buf_cstr(&token));
     fetch_now(&a->fetch,
               &(struct fetch_request){.method = method,

@@ -28,7 +28,8 @@
 
 struct api_place { /* in the memory of `kith` */
     const char *url, *token_file, *folder;
-    const char *host; /* this one's name */
+    const char *token; /* in place of that file's (kith_login.h); NULL: none */
+    const char *host;  /* this one's name */
 };
 
 struct api {

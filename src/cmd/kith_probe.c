@@ -4,6 +4,7 @@
 #include "client/address.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_folder.h"
+#include "cmd/kith_login.h"
 #include "cmd/kith_reach.h"
 
 #include <stdlib.h>
@@ -136,7 +137,7 @@ static const void *fetch(struct kith *k, enum wire_kind kind, const void *reques
 
 static enum kith_client_result open_to(struct kith *k, const char *addr)
 {
-    struct buf key = {0};
+    struct buf key = {0}, token = {0};
     enum kith_client_result r;
     bool found = !args_has(&k->args, FLAG_INSECURE) && folder_read_key(k, &key);
 
@@ -147,10 +148,13 @@ static enum kith_client_result open_to(struct kith *k, const char *addr)
             .insecure = args_has(&k->args, FLAG_INSECURE),
             .any_version = true,
             .timeout_ms = ask_timeout_ms(k, ASK_TIMEOUT_MS),
+            .token = login_read_token(k, &token) ? buf_cstr(&token) : NULL,
         },
         &r);
     keys_wipe(key.data, key.len);
+    keys_wipe(token.data, token.len);
     buf_deinit(&key);
+    buf_deinit(&token);
     return r;
 }
 
