@@ -91,12 +91,18 @@ enum bearer_problem bearer_hash_text(struct key32 *ret, struct bytes text,
     return ulid_equal(&place.cluster, cluster) ? BEARER_GOOD : BEARER_FOREIGN;
 }
 
-struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance)
+struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance,
+                                        int64_t started_ms)
 {
+    uint8_t start[sizeof(instance->b) + sizeof(started_ms)];
     struct bearer_secret secret;
     struct key32 mac;
 
-    keys_mac(&mac, bytes_of(key->b, sizeof(key->b)), "kith instance token", ulid_bytes(instance));
+    memcpy(start, instance->b, sizeof(instance->b));
+    for (size_t i = 0; i < sizeof(started_ms); i++)
+        start[sizeof(instance->b) + i] = (uint8_t)((uint64_t)started_ms >> 8 * i);
+    keys_mac(&mac, bytes_of(key->b, sizeof(key->b)), "kith instance token",
+             bytes_of(start, sizeof(start)));
     memcpy(secret.b, mac.b, sizeof(secret.b));
     keys_wipe(&mac, sizeof(mac));
     return secret;

@@ -46,8 +46,9 @@ struct key32 bearer_hash(const struct bearer_secret *secret);
 enum bearer_problem bearer_hash_text(struct key32 *ret, struct bytes text,
                                      const struct ulid *cluster);
 
-/* The secret of an instance, by a key of its host. */
-struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance);
+/* The secret of the process of an instance that was started then, by a key of its host. */
+struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance,
+                                        int64_t started_ms);
 
 /* A UUID that follows from these bytes and tells nothing of them: the accessor of a hash, the ID of a name. */
 struct bearer_uuid bearer_uuid(struct bytes of);

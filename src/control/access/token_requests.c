@@ -176,7 +176,7 @@ void tokens_revoke(struct access_ask *a, const void *request)
     else if (one && !found)
         turn_fail(
             a->turn, a->in, FAIL_CODE_REJECTED,
-            "the token of an instance ends with that instance, and outlives its restarts: move it to another host, or remove ${token} from its file");
+            "the token of an instance ends with its process: `kith restart SERVICE` gives it another one");
     else if (!found)
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
                   "no token has the name or accessor " BYTES_FMT

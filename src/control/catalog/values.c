@@ -77,7 +77,7 @@ static void add_mesh(struct buf *out, const struct values *v, struct bytes servi
 
 static void add_token(struct buf *out, const struct values *v)
 {
-    struct bearer_secret secret = bearer_of_instance(v->token_key, &v->instance);
+    struct bearer_secret secret = bearer_of_instance(v->token_key, &v->instance, v->token_ms);
 
     bearer_print(out, v->place, &secret);
 }

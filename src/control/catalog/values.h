@@ -23,6 +23,7 @@ struct values {
     const struct key32 *bus;          /* bus_keys_derive() */
     const struct bearer_place *place; /* and */
     const struct key32 *token_key;    /* for ${token}; NULL: there is none */
+    int64_t token_ms;                 /* likewise: of which start */
     struct bytes service;             /* its name */
     struct bytes addr;
     const struct bound_port *ports;

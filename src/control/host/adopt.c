@@ -3,6 +3,7 @@
 #include "control/host/exits.h"
 
 #include "control/catalog/versions.h"
+#include "control/host/app_token.h"
 #include "control/host/checking.h"
 #include "control/host/launch.h"
 #include "control/host/lifecycle.h"
@@ -91,6 +92,7 @@ static void take_up(struct locals *locals, struct context *c, struct turn *t,
     bool given_up = row->given_up;
 
     local_load(i, row, t->state);
+    app_token_recall(c, i);
     if (found && found->running && i->spec)
         go_on(locals, c, t, i, found, instance_says(row, &t->out->mem));
     else if (found && !found->running && i->spec)

@@ -24,7 +24,7 @@ static void give(struct turn *t, const struct local *i, struct bytes key)
                             .name = role,
                             .roles = &role,
                             .roles_n = 1,
-                            .made_ms = t->wall_us / KITH_MS};
+                            .made_ms = i->token_ms};
 
     token_row_encode(&value, &row);
     (void)state_put(t->state, TABLE_ID_APP_TOKEN, key, buf_bytes(&value), /* major= */ 0,
@@ -33,21 +33,51 @@ static void give(struct turn *t, const struct local *i, struct bytes key)
     arena_deinit(&mem);
 }
 
-void app_token_follow(const struct context *c, struct turn *t, const struct local *i)
+static struct token_key key_of(const struct context *c, const struct local *i)
 {
-    bool starts = i->phase == PHASE_STARTING && i->spec && spec_uses(i->spec, "token");
-
-    if (!starts && (i->phase != PHASE_IDLE || !c->rolebook.app_tokens_n))
-        return;
-    struct bearer_secret secret = bearer_of_instance(&c->token_key, &i->id);
-    struct token_key says = {c->self, bearer_hash(&secret)};
-    struct bytes key = bytes_of(&says, sizeof(says));
+    struct bearer_secret secret = bearer_of_instance(&c->token_key, &i->id, i->token_ms);
+    struct token_key key = {c->self, bearer_hash(&secret)};
 
     keys_wipe(&secret, sizeof(secret));
-    if (!starts)
-        (void)state_delete(t->state, TABLE_ID_APP_TOKEN, key, /* major= */ 0);
-    else if (!state_get(t->state, TABLE_ID_APP_TOKEN, key))
-        give(t, i, key);
+    return key;
+}
+
+static void end(const struct context *c, struct turn *t, const struct local *i)
+{
+    if (!i->token_ms)
+        return;
+    struct token_key key = key_of(c, i);
+
+    (void)state_delete(t->state, TABLE_ID_APP_TOKEN, bytes_of(&key, sizeof(key)), /* major= */ 0);
+}
+
+void app_token_renew(const struct context *c, struct turn *t, struct local *i)
+{
+    int64_t now_ms = t->wall_us / KITH_MS;
+
+    end(c, t, i);
+    if (spec_uses(i->spec, "token"))
+        i->token_ms = now_ms > i->token_ms ? now_ms : i->token_ms + 1;
+}
+
+void app_token_recall(const struct context *c, struct local *i)
+{
+    const struct rolebook_entry *e =
+        rolebook_accessor(&c->rolebook, bytes_str(ulid_text(&i->id).s));
+
+    i->token_ms = e ? e->token.made_ms : 0;
+}
+
+void app_token_follow(const struct context *c, struct turn *t, const struct local *i)
+{
+    if (i->phase == PHASE_IDLE)
+        end(c, t, i);
+    if (i->phase != PHASE_STARTING || !i->spec || !spec_uses(i->spec, "token"))
+        return;
+    struct token_key key = key_of(c, i);
+
+    if (!state_get(t->state, TABLE_ID_APP_TOKEN, bytes_of(&key, sizeof(key))))
+        give(t, i, bytes_of(&key, sizeof(key)));
 }
 
 static bool has_process(const struct locals *locals, const struct row *row)
@@ -61,7 +91,7 @@ static bool has_process(const struct locals *locals, const struct row *row)
     const struct local *i = read ? local_find(locals, &id) : NULL;
 
     arena_deinit(&mem);
-    return i && i->phase != PHASE_IDLE;
+    return i && i->phase != PHASE_IDLE && i->token_ms == token.made_ms;
 }
 
 void app_token_sweep(const struct locals *locals, const struct context *c, struct turn *t)

@@ -1,13 +1,18 @@
 #ifndef KITH_CONTROL_APP_TOKEN_H
 #define KITH_CONTROL_APP_TOKEN_H
 /*
- * The token of an instance whose specification has ${token}: it has the role app:SERVICE, and is good from the start
- * of its process to the end. The secret follows from a key of this host and the instance's id, so a daemon that starts
- * again knows it; its hash is an own row (table app_token), which goes with the host when that is forgotten.
+ * The token of an instance whose specification has ${token}: it has the role app:SERVICE, and is good from the start of
+ * its process to the end: the next process of the same instance has another one. The secret follows from a key of this
+ * host, the instance's id and the time in its row, so a daemon that starts again knows it. Its hash is the key of that
+ * row, an own one of table app_token. For hosts that are lost see access/lost_tokens.h.
  */
 #include "control/host/local.h"
 
 void app_token_start(struct context *c, const struct event_start *start);
+/* A process is about to be started. */
+void app_token_renew(const struct context *c, struct turn *t, struct local *i);
+/* It was here before this daemon started. */
+void app_token_recall(const struct context *c, struct local *i);
 /* Its phase may have changed. */
 void app_token_follow(const struct context *c, struct turn *t, const struct local *i);
 /* Ends those of instances that went in another way, such as with the host's power. */

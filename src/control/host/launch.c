@@ -60,6 +60,7 @@ struct values launch_values(const struct context *c, const struct local *i)
         .bus = &c->bus,
         .place = &c->place,
         .token_key = &c->token_key,
+        .token_ms = i->token_ms,
         .service = i->spec ? i->spec->name : (struct bytes){0},
         .addr = rebind_given(c, i),
         .ports = i->ports,

@@ -3,6 +3,7 @@
 #include "base/plant.h"
 #include "control/catalog/stopping.h"
 #include "control/host/admission.h"
+#include "control/host/app_token.h"
 #include "control/host/checking.h"
 #include "control/host/draining.h"
 #include "control/host/exits.h"
@@ -48,6 +49,7 @@ static void start(struct context *c, struct turn *t, struct local *i)
     struct arena mem = {0};
 
     rebind_begin(i);
+    app_token_renew(c, t, i);
     launch_resolve(c, i);
     if (!unsealing_begin(c, t, i, &mem)) { /* since its ports were tried */
         arena_deinit(&mem);

@@ -130,6 +130,7 @@ struct local {
     kith_time mesh_us; /* it waits for this host's mesh until then; 0: it never did */
     uint32_t pid;
     int64_t started_ms;
+    int64_t token_ms; /* when the token of its last process was made, see app_token.h */
     int64_t exit_status;
     bool impossible;         /* to start, for a reason of its own */
     uint32_t devices;        /* a bit for each of this host's that it was given */
