@@ -59,8 +59,9 @@ static const struct verb verbs[] = {
     {"logout", "", 0, 0, F(REVOKE), "forget that token; --revoke also ends it", NULL, kith_logout},
     {"whoami", "", 0, 0, 0, "who you are to the peer, and what you may do", NULL, kith_whoami},
     {"can", "[WHO] RIGHT OBJECT", 2, 3, 0, "whether somebody may do something, and by which rule",
-     "kith can ci write key:shop/cart. WHO is a token's name or accessor, or a role; else you. RIGHT is see, read, write, run or\n"
-     "grant. An OBJECT with * at its end means all that begin so. Exit status 0: yes; 1: no.\n",
+     "kith can ci write key:shop/cart. WHO is a token's name or accessor, a role, or bridge:NAME for another cluster; else\n"
+     "you. RIGHT is see, read, write, run or grant. An OBJECT with * at its end means all that begin so.\n"
+     "Exit status 0: yes; 1: no.\n",
      kith_can},
     {"role list", "", 0, 0, 0, "the roles, with their rules", NULL, kith_role_list},
     {"role show", "NAME", 1, 1, 0, "a role as a file, to be applied again", NULL, kith_role_show},

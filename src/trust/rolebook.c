@@ -2,6 +2,9 @@
 
 #include "base/mem.h"
 
+#include <assert.h>
+#include <string.h>
+
 #define TEXT(s)                                                                                    \
     {                                                                                              \
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
@@ -17,6 +20,7 @@
     }
 
 static const struct access_rule sees[] = {{ACCESS_RIGHT_SEE, ALL(ANY)}};
+static const struct access_rule writes[] = {{ACCESS_RIGHT_WRITE, ALL(ANY)}};
 static const struct access_rule runs[] = {{ACCESS_RIGHT_RUN, ALL(ANY)}};
 static const struct access_rule grants[] = {{ACCESS_RIGHT_GRANT, ALL(ANY)}};
 static const struct access_rule clients[] = {{ACCESS_RIGHT_READ, ALL(ANY)},
@@ -156,6 +160,13 @@ const struct rolebook_entry *rolebook_accessor(const struct rolebook *r, struct 
     return e;
 }
 
+struct bytes rolebook_hash_of(const struct token_row *token)
+{
+    const void *entry = (const uint8_t *)token - offsetof(struct rolebook_entry, token);
+
+    return ((const struct rolebook_entry *)entry)->key;
+}
+
 /* ---- roles ---- */
 
 const struct role_row *rolebook_ready_made(uint32_t i)
@@ -280,4 +291,20 @@ void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret)
 
     rolebook_subject(r, name, &name, 1, ret);
     ret->pace = e ? &e->pace : NULL;
+}
+
+bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct authority_subject *ret)
+{
+    static const struct role_row usual = ROLE(ROLEBOOK_BRIDGE "*", writes, "what is exported");
+    uint8_t name[ROLE_ROW_NAME_MAX] = ROLEBOOK_BRIDGE;
+    size_t at = sizeof(ROLEBOOK_BRIDGE) - 1;
+
+    assert(bridge.len && bridge.len <= sizeof(name) - at);
+    memcpy(name + at, bridge.data, bridge.len);
+    const struct rolebook_entry *e = find(r, TABLE_ID_ROLE, bytes_of(name, at + bridge.len));
+
+    rolebook_subject(r, e ? e->key : usual.name, e ? &e->key : NULL, e != NULL, ret);
+    if (!e)
+        add_role(ret, &(struct authority_role){.name = usual.name, .row = &usual});
+    return e != NULL;
 }

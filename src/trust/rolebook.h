@@ -9,6 +9,9 @@
  * host:NAME may write that host and see all services; a row of such a name adds its rules. A row named anonymous is
  * what HTTP allows to processes of its host that bring no token, in place of reading all that is no secret.
  *
+ * Another cluster has the role bridge:NAME. Until there is a row of that name it may write everything, of which it gets
+ * to see what is exported to it (control/bridges/may_leave.h).
+ *
  * A role that is not there gives nothing.
  */
 #include "base/tree.h"
@@ -21,6 +24,7 @@
 #define ROLEBOOK_ANONYMOUS "anonymous"
 #define ROLEBOOK_APP       "app:"
 #define ROLEBOOK_HOST      "host:"
+#define ROLEBOOK_BRIDGE    "bridge:"
 
 #define ROLEBOOK_READY_MADE 4u                 /* roles */
 #define ROLEBOOK_TOKEN_MS   (12 * 3600 * 1000) /* how long people's tokens last */
@@ -60,6 +64,9 @@ const struct rolebook_entry *rolebook_next(const struct rolebook_entry *e);
 /* The token of this accessor, an instance's too; it looks at all of them. */
 const struct rolebook_entry *rolebook_accessor(const struct rolebook *r, struct bytes accessor);
 
+/* Of a token that an entry has. */
+struct bytes rolebook_hash_of(const struct token_row *token);
+
 /* The ready-made roles, NULL behind the last; and one by its name, or NULL. */
 const struct role_row *rolebook_ready_made(uint32_t i);
 const struct role_row *rolebook_ready_made_named(struct bytes name);
@@ -78,5 +85,7 @@ enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash
                                     struct authority_subject *ret);
 /* Whoever brings no token, by the role anonymous. */
 void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret);
+/* The cluster that is called so here. False: no row says what it may, and it has the default. */
+bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct authority_subject *ret);
 
 #endif

@@ -1,5 +1,6 @@
 #include "control/access/access_requests.h"
 
+#include "control/bridges/bridge_rights.h"
 #include "control/common/reply.h"
 #include "trust/access_text.h"
 #include "wire/frame.h"
@@ -125,20 +126,55 @@ static bool find_subject(struct access_ask *a, struct bytes name, struct authori
     return false;
 }
 
-static void ask_may(struct access_ask *a, const void *request)
+/* False: the question has no answer, and the reply says why. */
+static bool judge_bridge(struct access_ask *a, const struct ask_may *r,
+                         struct authority_verdict *ret, struct buf *text)
 {
-    const struct ask_may *r = request;
+    size_t skip = sizeof(ROLEBOOK_BRIDGE) - 1;
+    struct bytes name = bytes_of(r->who.data + skip, r->who.len - skip);
+    struct bridge of;
+
+    if (!bridge_rows_find(a->turn, name, &of, &a->mem)) {
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
+                  "there is no bridge " BYTES_FMT ": `kith bridges` shows those that there are",
+                  BYTES_ARG(name));
+        return false;
+    }
+    if (r->need.on.prefix && r->need.on.kind != OBJECT_KIND_CLUSTER &&
+        r->need.on.kind != OBJECT_KIND_ACCESS) {
+        turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
+                  "for another cluster, ask about one name without a *");
+        return false;
+    }
+    bridge_rights_explain(a->context, a->turn, &of, &r->need, ret, text);
+    return true;
+}
+
+/* Likewise. */
+static bool judge(struct access_ask *a, const struct ask_may *r, struct authority_verdict *ret,
+                  struct buf *text)
+{
     const struct authority_subject *who = a->in->rights;
     struct authority_subject other;
+
+    if (bytes_starts(r->who, bytes_str(ROLEBOOK_BRIDGE)) && !find_token(a, r->who))
+        return judge_bridge(a, r, ret, text);
+    if (r->who.len && !find_subject(a, r->who, &other))
+        return false;
+    if (r->who.len)
+        who = &other;
+    may(who, r->need.may, r->need.on, ret);
+    access_explain(text, who, &r->need, ret);
+    return true;
+}
+
+static void ask_may(struct access_ask *a, const void *request)
+{
     struct authority_verdict verdict;
     struct buf text = {0}, rule = {0};
 
-    if (r->who.len && !find_subject(a, r->who, &other))
+    if (!judge(a, request, &verdict, &text))
         return;
-    if (r->who.len)
-        who = &other;
-    may(who, r->need.may, r->need.on, &verdict);
-    access_explain(&text, who, &r->need, &verdict);
     if (verdict.role.len)
         access_print_rule(&rule, &verdict.rule);
     send(a, WIRE_MAY_TOLD,
@@ -212,11 +248,17 @@ static const struct {
     bool writes;
     void (*answer)(struct access_ask *a, const void *request);
 } requests[] = {
-    {WIRE_GET_IDENTITY, false, identity},  {WIRE_ASK_MAY, false, ask_may},
-    {WIRE_GET_ROLES, false, roles_answer}, {WIRE_PUT_ROLES, true, roles_put},
-    {WIRE_DROP_ROLE, true, roles_drop},    {WIRE_GET_TOKENS, false, tokens_answer},
-    {WIRE_PUT_TOKEN, true, tokens_put},    {WIRE_REVOKE_TOKEN, false, tokens_revoke},
-    {WIRE_GET_LOGINS, false, logins},      {WIRE_PUT_LOGIN, true, put_login},
+    {WIRE_GET_IDENTITY, false, identity},
+    {WIRE_ASK_MAY, false, ask_may},
+    {WIRE_GET_ROLES, false, roles_answer},
+    {WIRE_PUT_ROLES, true, roles_put},
+    {WIRE_DROP_ROLE, true, roles_drop},
+    {WIRE_GET_TOKENS, false, tokens_answer},
+    {WIRE_PUT_TOKEN, true, tokens_put},
+    {WIRE_REVOKE_TOKEN, false, tokens_revoke},
+    
+    {WIRE_GET_LOGINS, false, logins},
+    {WIRE_PUT_LOGIN, true, put_login},
 };
 
 bool access_receive(struct context *c, struct turn *t, const struct incoming *in)

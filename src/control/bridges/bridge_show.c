@@ -88,15 +88,16 @@ static void add_held_messages(const struct bridge *b, const struct residency_row
     }
 }
 
-/* What is exported, and kept by a residency rule. */
+/* What is exported, and kept by a residency rule or the other cluster's role. */
 static void add_held(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                      const struct bridge *b, struct bridge_info *ret, struct arena *mem)
 {
     struct residency_row rules;
+    struct authority_subject who;
     struct exports all = {0};
 
     residency_read(t, &rules, mem);
-    if (!rules.rules_n)
+    if (!rules.rules_n && !rolebook_bridge(&c->rolebook, b->name, &who))
         return;
     exports_make(&all, ep, c, b, &rules);
     struct bytes *held = arena_array(mem, BRIDGE_INFO_HELD_MAX_ITEMS, sizeof(*held));

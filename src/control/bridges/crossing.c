@@ -1,6 +1,7 @@
 #include "control/bridges/crossing.h"
 
 #include "base/mem.h"
+#include "control/bridges/bridge_rights.h"
 #include "control/bridges/bridges.h"
 #include "control/common/context.h"
 #include "state/hash.h"
@@ -195,7 +196,9 @@ static void send_by(struct crossing *x, struct context *c, struct turn *t,
     for (uint32_t i = 0; i < n; i++) {
         uint32_t cost = (uint32_t)(messages[i].topic.len + messages[i].payload.len) + OVERHEAD;
 
-        if (topic_split(&topic, messages[i].topic) || !is_wanted(x, &topic))
+        if (topic_split(&topic, messages[i].topic) || !is_wanted(x, &topic) ||
+            !bridge_may(&c->rolebook, bytes_str(to->name), ACCESS_RIGHT_READ, OBJECT_KIND_TOPIC,
+                        messages[i].topic))
             continue;
         if (!has_room(x, &messages[i], cost, t->now_us)) {
             c->counts.topics_dropped++;
@@ -247,6 +250,9 @@ void crossing_heard(struct bridges *b, const struct context *c, struct turn *t,
         if (!token_bucket_take(&x->in, in_rate, t->now_us, 1, 0) ||
             !token_bucket_take(&x->in_bytes, in_bytes_rate, t->now_us, cost, 0))
             break;
+        if (!bridge_may_own(&c->rolebook, bytes_str(from->name), ACCESS_RIGHT_WRITE,
+                            OBJECT_KIND_TOPIC, m->topic))
+            continue;
         if (a->count == a->room)
             a->items = mem_grow(a->items, a->room = 2 * a->room + 16, sizeof(*a->items));
         a->items[a->count++] = (struct crossing_one){

@@ -1,5 +1,6 @@
 #include "control/bridges/exports.h"
 
+#include "control/bridges/bridge_rights.h"
 #include "control/bridges/may_leave.h"
 #include "control/common/context.h"
 #include "control/endpoints/endpoint_set.h"
@@ -193,8 +194,13 @@ void exports_make(struct exports *ret, const struct endpoint_set *ep, const stru
 
         if (ret->items_n == EXPORTS_MAX || ret->held_n == EXPORTS_MAX)
             break;
-        if (l && lookups_find(ep, c, n->name, &s, &scratch))
+        bool is_there = l && lookups_find(ep, c, n->name, &s, &scratch);
+
+        if (is_there &&
+            bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
             add(ret, l, spec, &s);
+        else if (is_there)
+            keep(ret, n->name, bytes_str("its role"));
         else if (rule.len)
             keep(ret, n->name, rule);
         arena_reset(&scratch);

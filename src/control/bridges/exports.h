@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_EXPORTS_H
 #define KITH_CONTROL_EXPORTS_H
 /*
- * What another cluster gets to know: services that its bridge exports, each as one row of that cluster's table
- * remote. What may_leave() does not let go stays. All gateways make the same of the same registry, so it does not
+ * What another cluster gets to know: services that its bridge exports, each as one row of that cluster's table remote.
+ * What may_leave() or its role does not let go stays. All gateways make the same of the same registry, so it does not
  * matter which of them is asked.
  *
  * Of a service go the endpoints that may be used, EXPORTS_ENDPOINTS at most, and its tags and meta but for what is
@@ -26,7 +26,8 @@ struct export
 struct exports { /* a zeroed one is valid and empty */
     struct arena mem;
     struct export *items; /* in order of name */
-    struct bytes *held;   /* SERVICE (RULE): exported, and kept by that residency rule */
+    struct bytes
+        *held; /* SERVICE (RULE): exported, and kept by that residency rule, or by `its role` */
     uint32_t items_n, held_n;
     uint64_t digest;
 };

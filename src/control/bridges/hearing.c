@@ -143,7 +143,7 @@ static void read_frame(struct bridges *b, const struct endpoint_set *ep, struct 
         parcels_heard(b, c, t, k, frame->payload);
         break;
     case WIRE_BRIDGE_READ:
-        reading_asked(t, k, frame->payload);
+        reading_asked(c, t, k, frame->payload);
         break;
     case WIRE_BRIDGE_READ_TOLD:
         reading_told(b, t, k, frame->payload);

@@ -4,6 +4,7 @@
  * The one question before anything is told to another cluster: may it go there? Yes, if the bridge or the service's own
  * file exports it and no residency rule keeps it: `stay: [EU]` lets it go to clusters whose place is EU or in it, such
  * as EU/DE, and not to one that does not say where it is. A rule beats every export. What runs in a drill never goes.
+ * The other cluster's role may take more away: bridge_rights.h.
  *
  * What goes to the encoder (exports.h) is a struct leaving, which only this module can make.
  */

@@ -1,5 +1,6 @@
 #include "control/bridges/parcel_plan.h"
 
+#include "control/bridges/bridge_rights.h"
 #include "control/bridges/bridge_state.h"
 #include "control/bridges/may_leave.h"
 #include "control/bridges/residency.h"
@@ -48,12 +49,27 @@ static enum parcel_verdict judge(const struct turn *t, const struct bridge *with
     return kept ? PARCEL_ENDED : PARCEL_CROSSES;
 }
 
-enum parcel_verdict parcel_plan_judge(const struct turn *t, const struct bridge *with,
-                                      enum parcel_lane lane, struct bytes name, bool home)
+/* Letters go from the home of a stream, and to the home of a queue. */
+static bool role_allows(const struct context *c, const struct bridge *with, enum parcel_lane lane,
+                        struct bytes name, bool home)
+{
+    bool leaves = (lane == PARCEL_LANE_STREAM) == home;
+
+    if (lane != PARCEL_LANE_STREAM && lane != PARCEL_LANE_QUEUE)
+        return true;
+    return (home ? bridge_may : bridge_may_own)(&c->rolebook, with->name,
+                                                leaves ? ACCESS_RIGHT_READ : ACCESS_RIGHT_WRITE,
+                                                OBJECT_KIND_STREAM, name);
+}
+
+enum parcel_verdict parcel_plan_judge(const struct context *c, const struct turn *t,
+                                      const struct bridge *with, enum parcel_lane lane,
+                                      struct bytes name, bool home)
 {
     struct arena mem = {0};
-    enum parcel_verdict ret =
-        bus_stream_may_cross(name) ? judge(t, with, lane, name, home, &mem) : PARCEL_ENDED;
+    enum parcel_verdict ret = bus_stream_may_cross(name) && role_allows(c, with, lane, name, home)
+                                  ? judge(t, with, lane, name, home, &mem)
+                                  : PARCEL_ENDED;
 
     arena_deinit(&mem);
     return ret;
@@ -115,17 +131,19 @@ static void add_realms(struct making *m, const struct turn *t)
 }
 
 /* Whether a name is a stream's or a queue's the service sees itself. */
-static void add_exports(struct making *m, const struct bridge *to,
+static void add_exports(struct making *m, const struct context *c, const struct bridge *to,
                         const struct residency_row *rules, const struct plan_parcels *asks)
 {
     for (uint32_t i = 0; i < asks->names_n; i++) {
         struct planned_lane lane = {.bridge = to->name, .name = asks->names[i], .home = true};
 
         lane.lane = PARCEL_LANE_STREAM;
-        if (may_leave_messages(lane.name, /* queue= */ false, to, rules))
+        if (may_leave_messages(lane.name, /* queue= */ false, to, rules) &&
+            role_allows(c, to, lane.lane, lane.name, lane.home))
             add(m, lane);
         lane.lane = PARCEL_LANE_QUEUE;
-        if (may_leave_messages(lane.name, /* queue= */ true, to, rules))
+        if (may_leave_messages(lane.name, /* queue= */ true, to, rules) &&
+            role_allows(c, to, lane.lane, lane.name, lane.home))
             add(m, lane);
     }
 }
@@ -147,7 +165,7 @@ static void add_bridges(struct making *m, const struct context *c, const struct 
             (struct planned_bridge){.name = with.name,
                                     .cluster = with.row.cluster,
                                     .up = bridge_state_any(t, c->catalog.members, with.name)};
-        add_exports(m, &with, &rules, asks);
+        add_exports(m, c, &with, &rules, asks);
     }
 }
 

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_PARCEL_PLAN_H
 #define KITH_CONTROL_PARCEL_PLAN_H
 /*
- * Which streams and queues cross which bridge (parcels.h), by exports, realms and residency rules. A rule of the
- * cluster that sends to another one's queue holds, too: it may name that QUEUE or QUEUE@CLUSTER.
+ * Which streams and queues cross which bridge (parcels.h), by exports, realms, roles and residency rules. A rule of
+ * the cluster that sends to another one's queue holds, too: it may name that QUEUE or QUEUE@CLUSTER.
  */
 #include "control/bridges/parcels.h"
 #include "wire/gen/parcel.h"
@@ -14,8 +14,9 @@ enum parcel_verdict {
 };
 
 /* Of a lane, either way; `home`: this cluster is the home of the stream or queue. */
-enum parcel_verdict parcel_plan_judge(const struct turn *t, const struct bridge *with,
-                                      enum parcel_lane lane, struct bytes name, bool home);
+enum parcel_verdict parcel_plan_judge(const struct context *c, const struct turn *t,
+                                      const struct bridge *with, enum parcel_lane lane,
+                                      struct bytes name, bool home);
 
 /* Streams or queues are exported, or belong to a realm. */
 bool parcel_plan_wanted(const struct turn *t);

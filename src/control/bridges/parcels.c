@@ -105,7 +105,7 @@ void parcels_heard(struct bridges *b, const struct context *c, struct turn *t,
 
     if (open_parcel(&x, t, bytes_str(from->name), &from->cluster, payload)) {
         enum parcel_verdict verdict =
-            parcel_plan_judge(t, &x.with, x.says.lane, x.says.name, !x.says.home);
+            parcel_plan_judge(c, t, &x.with, x.says.lane, x.says.name, !x.says.home);
 
         if (verdict == PARCEL_CROSSES) {
             go_in(&b->parcels, c, t, &x, /* passed= */ false);
@@ -124,7 +124,7 @@ static enum parcel_verdict go_out(const struct bridges *b, const struct context 
                                   const struct carried *x, bool passed)
 {
     enum parcel_verdict verdict =
-        parcel_plan_judge(t, &x->with, x->says.lane, x->says.name, x->says.home);
+        parcel_plan_judge(c, t, &x->with, x->says.lane, x->says.name, x->says.home);
     const struct bridge_link *up = asking_link(b, x->with.name);
     struct buf out = {0};
     struct ulid carrier;
@@ -172,7 +172,7 @@ void parcels_passed(struct bridges *b, const struct context *c, struct turn *t,
         open_parcel(&x, t, says.bridge, &says.cluster, says.parcel)) {
         if (!says.inward)
             (void)go_out(b, c, t, &x, /* passed= */ true);
-        else if (parcel_plan_judge(t, &x.with, x.says.lane, x.says.name, !x.says.home) ==
+        else if (parcel_plan_judge(c, t, &x.with, x.says.lane, x.says.name, !x.says.home) ==
                  PARCEL_CROSSES)
             go_in(&b->parcels, c, t, &x, /* passed= */ true);
     }

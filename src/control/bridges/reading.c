@@ -1,9 +1,11 @@
 #include "control/bridges/reading.h"
 
 #include "base/mem.h"
+#include "control/bridges/bridge_rights.h"
 #include "control/bridges/bridges.h"
 #include "control/bridges/may_leave.h"
 #include "control/bridges/residency.h"
+#include "control/common/context.h"
 #include "control/keys/keyops.h"
 
 #include <string.h>
@@ -56,7 +58,13 @@ static bool is_open(const struct bridge *to, const struct bridge_read *asks,
     return false;
 }
 
-void reading_asked(struct turn *t, const struct bridge_link *from, struct bytes payload)
+static bool may_read(const struct context *c, const struct bridge *to, struct bytes key)
+{
+    return bridge_may(&c->rolebook, to->name, ACCESS_RIGHT_READ, OBJECT_KIND_KEY, key);
+}
+
+void reading_asked(const struct context *c, struct turn *t, const struct bridge_link *from,
+                   struct bytes payload)
 {
     struct arena mem = {0};
     struct residency_row rules;
@@ -72,14 +80,14 @@ void reading_asked(struct turn *t, const struct bridge_link *from, struct bytes 
         struct bridge_read_told says = {.number = asks.number, .keys = list};
 
         residency_read(t, &rules, &mem);
-        says.refused = !is_open(&to, &asks, &rules);
+        says.refused = !is_open(&to, &asks, &rules) || (!asks.tree && !may_read(c, &to, asks.key));
         if (!says.refused && !asks.tree)
             add(t, asks.key, &says, list, &bytes, &mem);
         const struct row *row =
             says.refused || !asks.tree ? NULL : state_first(t->state, TABLE_ID_KEY, asks.key);
 
         for (; row && !says.more; row = state_next(t->state, row, asks.key)) {
-            if (may_leave_key(row->key, &to, &rules))
+            if (may_leave_key(row->key, &to, &rules) && may_read(c, &to, row->key))
                 add(t, row->key, &says, list, &bytes, &mem);
         }
         bridge_read_told_encode(&out, &says);

@@ -2,7 +2,8 @@
 #define KITH_CONTROL_READING_H
 /*
  * Keys of other clusters (`?dc=` of Consul's API): read there when somebody asks, as the gateway that answers has them.
- * It tells those that the bridge exports and no residency rule keeps, and of others not even that there are any.
+ * It tells those that the bridge exports, no residency rule keeps and the other cluster's role may read, and of
+ * others not even that there are any.
  */
 #include "control/bridges/asking.h"
 
@@ -23,7 +24,8 @@ void reading_deinit(struct reading *r);
 void reading_ask(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
                  const struct incoming *in, bool forwarded);
 /* bridge_read and bridge_read_told, of the other side. */
-void reading_asked(struct turn *t, const struct bridge_link *from, struct bytes payload);
+void reading_asked(const struct context *c, struct turn *t, const struct bridge_link *from,
+                   struct bytes payload);
 void reading_told(struct bridges *b, struct turn *t, const struct bridge_link *from,
                   struct bytes payload);
 /* Answers who has waited long enough. Returns when to come again. */

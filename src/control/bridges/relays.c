@@ -1,6 +1,7 @@
 #include "control/bridges/relays.h"
 
 #include "base/variables.h"
+#include "control/bridges/bridge_rights.h"
 #include "control/bridges/bridge_state.h"
 #include "control/bridges/bridges.h"
 #include "control/bridges/gateways.h"
@@ -157,7 +158,8 @@ static int by_name(const void *a, const void *b)
 }
 
 /* One service may be called from several clusters. */
-static void serve(struct relayed *r, struct relay_way *way, const struct exports *e)
+static void serve(struct relayed *r, struct relay_way *way, const struct context *c,
+                  struct bytes bridge, const struct exports *e)
 {
     struct bytes *list = arena_array(&r->mem, e->items_n, sizeof(*list));
     struct bytes *all = arena_array(&r->mem, r->served_n + e->items_n, sizeof(*all));
@@ -166,11 +168,14 @@ static void serve(struct relayed *r, struct relay_way *way, const struct exports
         memcpy(all, r->served, r->served_n * sizeof(*all));
     r->served = all;
     way->services = list;
-    way->services_n = e->items_n;
     for (uint32_t i = 0; i < e->items_n; i++) {
-        list[i] = arena_bytes(&r->mem, e->items[i].name);
-        if (!has(all, r->served_n, list[i]))
-            all[r->served_n++] = list[i];
+        struct bytes name = arena_bytes(&r->mem, e->items[i].name);
+
+        if (!bridge_may(&c->rolebook, bridge, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE, name))
+            continue;
+        list[way->services_n++] = name;
+        if (!has(all, r->served_n, name))
+            all[r->served_n++] = name;
     }
     if (r->served_n > 1)
         qsort(all, r->served_n, sizeof(*all), by_name);
@@ -191,7 +196,7 @@ static bool look_at(struct bridges *b, struct relayed *r, struct relay_way *way,
     if (gateway && relays_calls(&b->relays, c, of->name))
         add_gateways(way, of, &r->mem);
     if (self && bridge_state_of(t, self, of->name, &says, &r->mem) && says.relays)
-        serve(r, way, bridges_exports(b, of->name));
+        serve(r, way, c, of->name, bridges_exports(b, of->name));
     if (called) {
         struct relayed_way *to = &r->ways[r->ways_n++];
 

@@ -1,5 +1,6 @@
 #include "control/requests/why_abroad.h"
 
+#include "control/bridges/bridge_rights.h"
 #include "control/bridges/bridge_state.h"
 #include "control/bridges/exports.h"
 #include "control/bridges/residency.h"
@@ -45,6 +46,11 @@ static void say_told(struct lines *l, const struct context *c, const struct turn
                   BYTES_FMT " is told of %u of its endpoints, but its calls through gateways are "
                             "refused: `allow:` lets in services of this cluster only",
                   BYTES_ARG(b->name), why->told);
+    else if (!bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE, service))
+        lines_add(l,
+                  BYTES_FMT " is told of %u of its endpoints, but its calls through gateways are "
+                            "refused: its role lacks write on service:" BYTES_FMT,
+                  BYTES_ARG(b->name), why->told, BYTES_ARG(service));
     else
         lines_add(l, BYTES_FMT " is told of %u of its endpoints: there is nothing against it",
                   BYTES_ARG(b->name), why->told);
@@ -71,6 +77,11 @@ bool why_abroad(struct lines *l, const struct endpoint_set *ep, const struct con
                   "it is not exported to " BYTES_FMT ": write `export: " BYTES_FMT
                   "` into its file, or name it with --export when the bridge is made",
                   BYTES_ARG(bridge), BYTES_ARG(bridge));
+    else if (!bridge_may(&c->rolebook, bridge, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, service))
+        lines_add(l,
+                  "it is exported, but the role " ROLEBOOK_BRIDGE BYTES_FMT
+                  " lacks see on service:" BYTES_FMT,
+                  BYTES_ARG(bridge), BYTES_ARG(service));
     else
         say_told(l, c, t, service, &why, &b);
     return true;

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "control/bridges/gateways.h"
+#include "trust/access_text.h"
 #include "trust/token.h"
 #include "wire/frame.h"
 #include "wire/gen/bridge.h"
@@ -255,9 +256,11 @@ static void execute(struct clusters *w, unsigned i, const struct effect *e, uint
         w->all[i].open = !key32_is_zero(&e->gateway.ring_secret);
         break;
     case EFFECT_MESH_RELAY:
-        w->all[i].ways = 0;
-        for (uint32_t k = 0; k < e->mesh_relay.ways_n; k++)
+        w->all[i].ways = w->all[i].served = 0;
+        for (uint32_t k = 0; k < e->mesh_relay.ways_n; k++) {
             w->all[i].ways += e->mesh_relay.ways[k].gateways_n > 0;
+            w->all[i].served += e->mesh_relay.ways[k].services_n;
+        }
         break;
     case EFFECT_STORE:
         *stored = e->store.token;
@@ -729,6 +732,59 @@ void clusters_export(struct clusters *w, unsigned at, const char *to, const char
     clusters_ask(w, at, WIRE_EXPORT_BRIDGE, &out);
     assert_int_equal(w->all[at].reply_kind, WIRE_DONE);
     buf_deinit(&out);
+}
+
+static uint32_t read_rules(struct access_rule ret[8], const char *text, struct arena *mem)
+{
+    char *rest = arena_str(mem, bytes_str(text));
+    uint32_t n = 0;
+
+    for (char *right; n < 8 && (right = strsep(&rest, " ")) != NULL; n++) {
+        ret[n].may = ACCESS_RIGHT_DENY;
+        assert_true(!strcmp(right, "deny") || access_read_right(&ret[n].may, bytes_str(right)));
+        assert_null(access_read_object(&ret[n].on, bytes_str(strsep(&rest, " "))));
+    }
+    return n;
+}
+
+void clusters_role(struct clusters *w, unsigned at, const char *of, const char *rules)
+{
+    struct access_rule all[8];
+    struct role_row role = {.name = bytes_str(arena_printf(&w->mem, "bridge:%s", of)),
+                            .rules = all,
+                            .rules_n = rules ? read_rules(all, rules, &w->mem) : 0};
+    struct buf out = {0};
+
+    if (rules)
+        put_roles_encode(&out, &(struct put_roles){.roles = &role, .roles_n = 1});
+    else
+        drop_role_encode(&out, &(struct drop_role){.name = role.name});
+    clusters_ask(w, at, rules ? WIRE_PUT_ROLES : WIRE_DROP_ROLE, &out);
+    assert_int_equal(w->all[at].reply_kind, WIRE_DONE);
+    buf_deinit(&out);
+    clusters_run(w, KITH_SEC);
+}
+
+const char *clusters_can(struct clusters *w, unsigned at, const char *of, const char *need)
+{
+    struct access_rule all[8];
+    struct buf out = {0};
+    struct wire_error err;
+    struct may_told says;
+    struct failed why;
+
+    read_rules(all, need, &w->mem);
+    ask_may_encode(&out,
+                   &(struct ask_may){bytes_str(arena_printf(&w->mem, "bridge:%s", of)), all[0]});
+    clusters_ask(w, at, WIRE_ASK_MAY, &out);
+    buf_deinit(&out);
+    if (w->all[at].reply_kind == WIRE_FAILED) {
+        assert_int_equal(failed_decode(&why, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
+        return arena_str(&w->mem, why.text);
+    }
+    assert_int_equal(may_told_decode(&says, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
+    return arena_printf(&w->mem, "%s: " BYTES_FMT, says.allowed ? "yes" : "no",
+                        BYTES_ARG(says.text));
 }
 
 uint32_t clusters_find(struct clusters *w, unsigned at, const char *name)

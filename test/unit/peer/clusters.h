@@ -23,6 +23,7 @@ struct cluster {
     struct buf token;
     bool open;              /* other clusters may connect */
     unsigned ways;          /* other clusters to which calls are handed on */
+    unsigned served;        /* services that other clusters may call here */
     uint64_t frames, bytes; /* that it sent to others */
     uint32_t reply_kind;    /* of the last answer to a person */
     struct buf reply;
@@ -112,6 +113,10 @@ void clusters_publish(struct clusters *w, unsigned at, const char *topic, const 
 /* What another one may know of it: all services, one key prefix, one pattern of topics; NULL: none. */
 void clusters_export(struct clusters *w, unsigned at, const char *to, const char *keys,
                      const char *topics);
+/* The role of another one there, of rules such as "write * deny key:a"; NULL: it has none any more. */
+void clusters_role(struct clusters *w, unsigned at, const char *of, const char *rules);
+/* What `kith can bridge:OF RIGHT OBJECT` says: "yes: ..." or "no: ...", or why there is no answer. */
+const char *clusters_can(struct clusters *w, unsigned at, const char *of, const char *need);
 /* The port at which a cluster finds NAME or NAME@CLUSTER; 0: nowhere; the sum of several. */
 uint32_t clusters_find(struct clusters *w, unsigned at, const char *name);
 

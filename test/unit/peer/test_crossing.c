@@ -193,6 +193,108 @@ static void keys_are_read_that_are_exported(void **state)
     clusters_free(w);
 }
 
+/* ---- roles ---- */
+
+static void a_role_takes_keys_away(void **state)
+{
+    struct clusters *w = begin(3, 6);
+
+    (void)state;
+    set_key(w, A, "app/x", "1");
+    set_key(w, A, "app/y", "2");
+    set_key(w, A, "secret", "3");
+    clusters_export(w, A, "b", "app/", NULL);
+    clusters_export(w, A, "c", "app/", NULL);
+    clusters_role(w, A, "b", "grant * deny key:app/y");
+    assert_string_equal(read_keys(w, B, "a", "", true), "app/x=1 ");
+    assert_null(read_keys(w, B, "a", "app/y", false));
+    assert_null(read_keys(w, B, "a", "secret", false)); /* it gives nothing that is not exported */
+    assert_string_equal(read_keys(w, C, "a", "app/y", false), "app/y=2 ");
+    clusters_role(w, A, "b", NULL);
+    assert_string_equal(read_keys(w, B, "a", "app/y", false), "app/y=2 ");
+    clusters_free(w);
+}
+
+static void a_role_decides_about_topics_both_ways(void **state)
+{
+    struct clusters *w = begin(2, 7);
+
+    (void)state;
+    clusters_export(w, A, "b", NULL, "#");
+    clusters_export(w, B, "a", NULL, "#");
+    clusters_role(w, A, "b", "read topic:orders.* deny topic:orders.cards write topic:stock.low@b");
+    clusters_subscribe(w, A, 1, "#@b");
+    clusters_subscribe(w, B, 1, "#@a");
+    clusters_run(w, 12 * KITH_SEC);
+    for (unsigned at = A; at <= B; at++) {
+        clusters_publish(w, at, "orders.new", "1", 1);
+        clusters_publish(w, at, "orders.cards", "2", 1);
+        clusters_publish(w, at, "stock.low", "3", 1);
+    }
+    assert_string_equal(heard(w, B), "orders.new@a=1 ");
+    assert_string_equal(heard(w, A), "stock.low@b=3 ");
+    clusters_free(w);
+}
+
+static void a_role_decides_what_is_found_and_what_is_called(void **state)
+{
+    struct clusters *w = begin(2, 8);
+
+    (void)state;
+    clusters_register(w, A, "api", 80);
+    clusters_register(w, A, "crm", 81);
+    clusters_export(w, A, "b", NULL, NULL);
+    clusters_apply(w, B, "api", "a");
+    clusters_run(w, 3 * KITH_SEC);
+    assert_true(clusters_find(w, B, "crm@a") == 81 && w->all[A].served == 2);
+    clusters_role(w, A, "b", "write service:api see service:crm");
+    assert_true(clusters_find(w, B, "crm@a") == 81 && w->all[A].served == 1);
+    clusters_role(w, A, "b", "see service:api");
+    assert_true(clusters_find(w, B, "crm@a") == 0 && clusters_find(w, B, "api@a") == 80);
+    assert_int_equal(w->all[A].served, 0);
+    clusters_free(w);
+}
+
+static void can_says_what_decides_for_another_cluster(void **state)
+{
+    static const char *const cases[][2] = {
+        {"read key:app/x",
+         "yes: bridge:b has read on key:app/x: the role bridge:b says write on *"},
+        {"read key:app/y",
+         "no: bridge:b lacks read on key:app/y: the role bridge:b says deny on key:app/y"},
+        {"read key:other",
+         "no: bridge:b lacks read on key:other: it is not exported to that cluster"},
+        {"write key:app/x", "no: bridge:b lacks write on key:app/x: no bridge carries that"},
+        {"see service:crm",
+         "no: bridge:b lacks see on service:crm: a residency rule keeps it here"},
+        {"write service:api", "yes"},
+        {"run service:api", "no"},
+        {"read topic:orders.new", "yes"},
+        {"read topic:audit", "no"},
+        {"write topic:orders.new", "no"},
+        {"write topic:stock@b", "yes"},
+        {"write stream:mail", "no"},
+        {"see cluster", "no"},
+        {"read key:app/*", "for another cluster, ask about one name"},
+    };
+    struct clusters *w = begin(2, 9);
+
+    (void)state;
+    clusters_export(w, A, "b", "app/", "orders.#");
+    clusters_stay(w, A, "crm", "EU");
+    assert_non_null(strstr(clusters_can(w, A, "b", "read key:app/y"),
+                           "yes: bridge:b has read on key:app/y: it is exported"));
+    clusters_role(w, A, "b", "write * deny key:app/y");
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        const char *says = clusters_can(w, A, "b", cases[i][0]);
+
+        if (!bytes_starts(bytes_str(says), bytes_str(cases[i][1])))
+            fail_msg("%s: %s", cases[i][0], says);
+    }
+    assert_non_null(strstr(clusters_can(w, A, "x", "read key:a"), "there is no bridge x"));
+    clusters_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -201,6 +303,10 @@ int main(void)
         cmocka_unit_test(a_flood_leaves_room_for_others),
         cmocka_unit_test(what_is_to_stay_is_not_heard),
         cmocka_unit_test(keys_are_read_that_are_exported),
+        cmocka_unit_test(a_role_takes_keys_away),
+        cmocka_unit_test(a_role_decides_about_topics_both_ways),
+        cmocka_unit_test(a_role_decides_what_is_found_and_what_is_called),
+        cmocka_unit_test(can_says_what_decides_for_another_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

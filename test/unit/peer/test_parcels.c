@@ -134,6 +134,29 @@ static void only_what_is_exported_crosses(void **state)
     clusters_free(w);
 }
 
+static void roles_of_both_sides_have_to_allow_it(void **state)
+{
+    struct clusters *w = begin(7);
+
+    (void)state;
+    assert_int_equal(export(w, "ORDERS", "mail"), WIRE_DONE);
+    clusters_role(w, A, "b", "read stream:*");
+    assert_string_equal(plan(w, A), "0:ORDERS ");
+    assert_int_equal(send(w, A, PARCEL_LANE_STREAM, "ORDERS", true), ARRIVED);
+    assert_int_equal(send(w, B, PARCEL_LANE_QUEUE, "mail", false), ENDED);
+    clusters_role(w, A, "b", "write stream:mail");
+    assert_int_equal(send(w, B, PARCEL_LANE_STREAM, "ORDERS", false), ENDED);
+    assert_int_equal(send(w, B, PARCEL_LANE_QUEUE, "mail", false), ARRIVED);
+    clusters_role(w, A, "b", NULL);
+    clusters_role(w, B, "a", "read stream:*");
+    assert_int_equal(send(w, A, PARCEL_LANE_STREAM, "ORDERS", true), DROPPED);
+    assert_int_equal(send(w, B, PARCEL_LANE_QUEUE, "mail", false), ARRIVED);
+    clusters_role(w, B, "a", "write stream:ORDERS@a");
+    assert_int_equal(send(w, A, PARCEL_LANE_STREAM, "ORDERS", true), ARRIVED);
+    assert_int_equal(send(w, B, PARCEL_LANE_QUEUE, "mail", false), ENDED);
+    clusters_free(w);
+}
+
 static void kiths_own_streams_and_copies_never_cross(void **state)
 {
     struct clusters *w = begin(2);
@@ -216,6 +239,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_what_is_exported_crosses),
+        cmocka_unit_test(roles_of_both_sides_have_to_allow_it),
         cmocka_unit_test(kiths_own_streams_and_copies_never_cross),
         cmocka_unit_test(a_residency_rule_beats_an_export),
         cmocka_unit_test(nothing_crosses_a_bridge_that_has_ended),
