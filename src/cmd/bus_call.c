@@ -19,17 +19,15 @@
 #define CACHE_BYTES    (16u << 20) /* of what one request asks for twice */
 #define NOBODY         503
 #define BUS_ALIVE_SIZE 160
-#define SILENT_US                                                                                  \
-    (3 * KITH_SEC) /* who has said that it works on a call, and then nothing, is gone */
-#define GONE "who worked on it is gone; it may have been done"
+#define SILENT_US      (3 * KITH_SEC) /* who worked on a call and is silent so long is gone */
+#define GONE           "who worked on it is gone; it may have been done"
 
 struct caller {
     struct bus_link bus;
     struct function_book book;
     kith_time until_us;
     struct buf headers;
-    char
-        alive[BUS_ALIVE_SIZE]; /* below it one hears who works on which call; empty: nobody tells */
+    char alive[BUS_ALIVE_SIZE]; /* below it one hears who works on a call; empty: nobody tells */
     uint64_t tokens;
 };
 
@@ -271,6 +269,8 @@ int bus_call(struct kith *k)
     if (status == KITH_DONE)
         status = open_caller(&c, k);
     if (status == KITH_DONE)
+        status = bus_need_subject(&c.bus, bytes_str(function));
+    if (status == KITH_DONE)
         status = lines ? call_lines(&c, k, function)
                        : call_one(&c, k, function, input.len ? buf_cstr(&input) : text);
     buf_deinit(&input);
@@ -424,6 +424,8 @@ static int answer_request(struct many *m, struct kith *k, const json_t *request,
 {
     struct buf why = {0};
 
+    if (bus_need_calls(&m->c.bus, request))
+        return KITH_FAILED;
     m->graph = call_graph_new(request, &why);
     if (!m->graph) {
         int status = kith_usage(k, "%s", buf_cstr(&why));

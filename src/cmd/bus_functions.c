@@ -15,7 +15,9 @@ static bool bus_runs(struct kith *k)
     struct ask a = ask_once(k, WIRE_GET_BUS, &(struct get_bus){0}, ASK_TIMEOUT_MS);
     const struct bus *says = a.answer;
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS && says->servers_n;
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS && says->servers_n &&
+           (!says->holder || bus_may(&(struct bus_link){.k = k, .holder.is = true},
+                                     ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)));
 }
 
 static void add_declared(struct kith *k, struct function_book *ret)

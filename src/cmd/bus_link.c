@@ -3,6 +3,7 @@
 #include "cmd/kith_ask.h"
 #include "store/file.h"
 #include "trust/keys.h"
+#include "wire/gen/holder.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -76,6 +77,8 @@ static int by_peer(struct bus *ret, struct kith *k, bool quiet)
             return KITH_FAILED;
     } else {
         says = ask_bus(k, /* service= */ NULL, &status);
+        if (says && says->holder)
+            says = ask(k, WIRE_GET_BUS_KEY, &(struct get_bus_key){0}, WIRE_BUS, &status);
     }
     if (!says)
         return status;
@@ -91,15 +94,19 @@ static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why
 
     for (uint32_t i = 0; i < who->servers_n; i++)
         servers[i] = who->servers[(i + b->turn) % who->servers_n];
-    b->nats = nats_open(&(struct nats_config){.servers = servers,
-                                              .servers_n = who->servers_n,
-                                              .key = who->key,
-                                              .authority = who->authority,
-                                              .name = bytes_str(name ? name : "$operator")},
-                        b->until_us, why);
+    b->nats =
+        nats_open(&(struct nats_config){.servers = servers,
+                                        .servers_n = who->servers_n,
+                                        .key = who->key,
+                                        .authority = who->authority,
+                                        .name = who->holder ? who->user
+                                                            : bytes_str(name ? name : "$operator")},
+                  b->until_us, why);
     arena_reset(&b->k->mem);
     return b->nats ? KITH_DONE : KITH_FAILED;
 }
+
+static int open_again(struct bus_link *b);
 
 static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
 {
@@ -108,10 +115,13 @@ static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
     struct buf why = {0};
     int status = folder ? by_folder(&who, folder, &k->mem) : by_peer(&who, k, /* quiet= */ false);
 
-    *ret = (struct bus_link){.k = k, .turn = turn};
+    *ret = (struct bus_link){.k = k, .turn = turn, .holder.is = who.holder};
     bus_renew(ret);
     if (status == KITH_DONE && connect_as(ret, &who, &why))
-        status = kith_failed("no server of the message bus can be reached: %s", buf_cstr(&why));
+        status =
+            ret->holder.is && strstr(buf_cstr(&why), "Authorization Violation")
+                ? open_again(ret) /* they learn of a token's key in a moment */
+                : kith_failed("no server of the message bus can be reached: %s", buf_cstr(&why));
     buf_deinit(&why);
     return status;
 }
@@ -140,10 +150,14 @@ static int open_again(struct bus_link *b)
     for (;;) {
         struct bus who = {0};
         struct buf why = {0};
+        bool refused = false;
+        const struct bus *own = b->holder.is ? bus_holder_key(b->k, &b->holder, &refused) : NULL;
 
-        if (folder && by_folder(&who, folder, &b->k->mem))
+        if (refused || (folder && by_folder(&who, folder, &b->k->mem)))
             return KITH_FAILED;
-        if (folder || by_peer(&who, b->k, /* quiet= */ true) == KITH_DONE)
+        if (own)
+            connect_as(b, own, &why);
+        else if (folder || by_peer(&who, b->k, /* quiet= */ true) == KITH_DONE)
             connect_as(b, &who, &why);
         buf_deinit(&why);
         if (b->nats || ask_now() >= b->until_us)
@@ -219,6 +233,11 @@ json_t *bus_accept(struct bytes text, struct bus_refusal *ret)
 static json_t *once(struct bus_link *b, struct nats_message m, struct bus_refusal *ret)
 {
     struct nats_frame f;
+
+    if (bus_need_subject(b, m.subject)) {
+        refuse(ret, 0, "it is not allowed");
+        return NULL;
+    }
     int r = nats_request(b->nats, m, &f, kith_time_min(b->until_us, ask_now() + ATTEMPT_US));
     bool roams =
         b->roams && nats_server(b->nats)->clustered && ask_now() + ATTEMPT_US < b->until_us;
@@ -240,6 +259,8 @@ int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *re
                 int (*request)(struct nats *n, struct nats_message m, struct nats_frame *ret,
                                kith_time until_us))
 {
+    if (bus_need_subject(b, m.subject))
+        return KITH_FAILED;
     for (;;) {
         kith_time until_us = b->end_us ? ask_now() + LONG_US : b->until_us;
         int r = request(b->nats, m, ret, kith_time_min(until_us, b->until_us));
@@ -312,6 +333,9 @@ int bus_do(struct bus_link *b, const char *what, const char *name, json_t *body)
 bool bus_is_for_nobody(struct bus_link *b, struct nats_message m)
 {
     struct bus_refusal refusal;
+
+    if (!bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)))
+        return false;
     json_t *found = bus_try(
         b, "STREAM.NAMES", json_pack("{s:s%}", "subject", m.subject.data, m.subject.len), &refusal);
     bool ret = found && !json_array_size(json_object_get(found, "streams"));
@@ -365,6 +389,8 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
 {
     struct together t = {0};
 
+    if (n && bus_need_subject(b, letters[0].subject))
+        return KITH_FAILED;
     for (size_t i = 0; i < n; i++) {
         buf_append(&t.headers[i], letters[i].headers.data, letters[i].headers.len);
         buf_printf(&t.headers[i], "Nats-Msg-Id: %s\r\n", letters[i].id);

@@ -124,7 +124,8 @@ static int check_not_copy(struct bus_link *b, const char *to)
     struct bus_refusal refusal;
     char what[160];
 
-    if (!abroad || !subject_is_stream(name) || name.len > NAME_BYTES)
+    if (!abroad || !subject_is_stream(name) || name.len > NAME_BYTES ||
+        !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, name)))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO." BYTES_FMT, BYTES_ARG(name));
     json_t *info = bus_try(b, what, NULL, &refusal);
@@ -146,6 +147,9 @@ static int find_subject(struct bus_link *b, struct buf *ret)
 
     buf_str(ret, to);
     if (!subject_is_stream(bytes_str(to)) || strlen(to) > NAME_BYTES)
+        return KITH_DONE;
+    if (!args_has(&b->k->args, FLAG_PRIORITY) &&
+        !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(to))))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO.%s", to);
     json_t *info = bus_try(b, what, NULL, &refusal);
@@ -186,8 +190,10 @@ static int delay(struct bus_link *b, struct address *to)
 {
     struct buf subject = {0};
     bool nobody = bus_is_for_nobody(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
-    int status = nobody ? bus_for_nobody(buf_bytes(&to->subject)) : bus_dead_prepare(b);
+    int status = nobody ? bus_for_nobody(buf_bytes(&to->subject)) : KITH_DONE;
 
+    if (!nobody && bus_may(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
+        status = bus_dead_prepare(b);
     buf_printf(&subject, "later." BYTES_FMT, BYTES_ARG(buf_bytes(&to->subject)));
     buf_deinit(&to->subject);
     to->subject = subject;

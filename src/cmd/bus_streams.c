@@ -159,7 +159,8 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
     }
     if (!number_in(json_object_get(info, "state"), "consumer_count")) /* for another cluster */
         json_object_set_new(queue, "waiting", taken(queue, "messages"));
-    if (status == KITH_DONE)
+    if (status == KITH_DONE &&
+        bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(BUS_DEAD))))
         json_object_set_new(queue, "dead", json_integer((json_int_t)bus_dead_count(b, name)));
     return status;
 }

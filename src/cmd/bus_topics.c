@@ -248,6 +248,10 @@ static int take_from_bus(struct inward *w, const struct nats_frame *f)
         tell_lost(&f->subject, "a topic's messages have 64 KiB at most");
         return status;
     }
+    if (memchr(f->subject.data, '/', f->subject.len)) { /* rights on the bus took it for a letter */
+        tell_lost(&f->subject, "in a topic a / would stand between words");
+        return status;
+    }
     if (w->n == TOGETHER || w->bytes + f->payload.len > BYTES_MAX ||
         (w->n && !bytes_equal(w->topic, f->subject)))
         status = publish(w);

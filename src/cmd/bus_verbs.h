@@ -7,6 +7,7 @@
  * A queue is a stream whose messages go once they are acknowledged, with one consumer, BUS_WORKERS, that all workers
  * share. Functions return the exit status, and have said what went wrong.
  */
+#include "cmd/bus_holder.h"
 #include "cmd/kith.h"
 #include "cmd/nats.h"
 #include "control/bus/bus_service.h" /* BUS_ADVISORIES */
@@ -33,10 +34,11 @@ struct bus_link {
         end_us; /* for who waits longer than a request takes: the end of it all, KITH_NEVER; else 0 */
     unsigned turn; /* which of the servers is tried first */
     bool roams;    /* nothing is tied to the connection: another server may be asked at any time */
+    struct bus_holder holder;
 };
 
-/* As the operator, by what the peer says; or as who $KITH_MESSAGES names: a folder with messages.nk,
- * messages-ca.pem and messages-servers. */
+/* As the operator or the holder of a token, by what the peer says; or as who $KITH_MESSAGES names: a folder with
+ * messages.nk, messages-ca.pem and messages-servers. */
 int bus_open(struct bus_link *ret, struct kith *k);
 /* The same for who only makes requests: when a server is silent the next one is asked, beginning with `turn`. Servers
  * of 2.9 that have read their accounts again do not pass on the answers of one that has restarted since. */

@@ -95,7 +95,7 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_TOPICS] = {"topics", 0, FLAG_LIST, "PATTERN",
                      "what it may hear, such as 'orders.#'; may be repeated"},
     [FLAG_STREAMS] = {"streams", 0, FLAG_LIST, "STREAM",
-                      "streams of the message bus that it gets a copy of; may be repeated"},
+                      "streams of the message bus that it gets; may be repeated"},
     [FLAG_QUEUES] = {"queues", 0, FLAG_LIST, "QUEUE", "queues of the message bus; may be repeated"},
     [FLAG_SIZE] = {"size", 0, FLAG_TEXT, "BYTES", "have at most so much, such as 2GiB"},
     [FLAG_AGE] = {"age", 0, FLAG_DURATION, "TIME", "forget messages that are so old"},

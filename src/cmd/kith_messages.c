@@ -1,7 +1,12 @@
 /* The verb `messages`: where the message bus is, and a key for it. */
+#include "base/subject.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_folder.h"
+#include "trust/authority.h"
 #include "view/view.h"
+#include "wire/gen/holder.h"
+
+#define NAMED_EACH (GET_BUS_KEY_NEEDS_MAX_ITEMS / 2)
 
 static int write_one(struct kith *k, const char *folder, const char *name, struct bytes content)
 {
@@ -25,7 +30,10 @@ static void print_examples(struct kith *k, const char *folder, const struct bus 
 {
     buf_str(&k->out, "nats --server ");
     print_list(&k->out, says->servers, says->servers_n);
-    buf_printf(&k->out, " --nkey %s/messages.nk --tlsca %s/messages-ca.pem\n", folder, folder);
+    buf_printf(&k->out, " --nkey %s/messages.nk --tlsca %s/messages-ca.pem", folder, folder);
+    if (says->edition.len)
+        buf_printf(&k->out, " --inbox-prefix '_INBOX." BYTES_FMT "'", BYTES_ARG(says->user));
+    buf_byte(&k->out, '\n');
     if (!says->mqtt_n)
         return;
     struct bytes at = says->mqtt[0];
@@ -57,10 +65,42 @@ static int write_key(struct kith *k, const char *folder, const char *service,
         return status;
     if (service)
         kith_tell("the key of the service %s is in %s. For example:", service, folder);
+    else if (says->holder)
+        kith_tell("a key with the rights of your token, which ends with it, is in %s. For example:",
+                  folder);
     else
         kith_tell("a key that may do everything is in %s. For example:", folder);
     print_examples(k, folder, says);
     return kith_print(k);
+}
+
+/* The key of the token, also for what --topics and --streams name. NULL: *ret_status, and it has been said. */
+static const struct bus *ask_own_key(struct kith *k, int *ret_status)
+{
+    struct access_rule needs[2 * NAMED_EACH];
+    struct get_bus_key request = {.needs = needs};
+    const struct bytes *topics, *streams;
+    uint32_t topics_n, streams_n;
+
+    if (!args_texts(&k->args, FLAG_TOPICS, ACCESS_OBJECT_NAME_MAX, NAMED_EACH, &topics, &topics_n,
+                    &k->mem) ||
+        !args_texts(&k->args, FLAG_STREAMS, ACCESS_OBJECT_NAME_MAX, NAMED_EACH, &streams,
+                    &streams_n, &k->mem)) {
+        *ret_status = kith_usage(k, "--topics and --streams: up to %d names each", NAMED_EACH);
+        return NULL;
+    }
+    for (uint32_t i = 0; i < topics_n; i++)
+        needs[request.needs_n++] =
+            (struct access_rule){ACCESS_RIGHT_READ, authority_topics(topics[i])};
+    for (uint32_t i = 0; i < streams_n; i++) {
+        if (!subject_is_stream(streams[i])) {
+            *ret_status = kith_usage(k, "--streams: give the whole name of each, without a *");
+            return NULL;
+        }
+        needs[request.needs_n++] =
+            (struct access_rule){ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, streams[i])};
+    }
+    return ask(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
 }
 
 int kith_messages(struct kith *k)
@@ -69,6 +109,8 @@ int kith_messages(struct kith *k)
     int status;
     const struct bus *says = ask_bus(k, service, &status);
 
+    if (says && says->holder && folder && !service)
+        says = ask_own_key(k, &status);
     if (!says)
         return status;
     if (folder)

@@ -16,9 +16,10 @@ static const struct verb verbs[] = {
      kith_bus},
     {"messages bridge", "", 0, 0, 0,
      "move messages across bridges: what the service kith-bridge runs", NULL, kith_bus},
-    {"messages", "[FOLDER [SERVICE]]", 0, 2, F(FORCE),
+    {"messages", "[FOLDER [SERVICE]]", 0, 2, F(FORCE) | F(TOPICS) | F(STREAMS),
      "the message bus: its servers, and a key for it in FOLDER",
-     "The key may do everything, or what SERVICE may: for people and devices that do its part.\n"
+     "The key may do everything, or what SERVICE may: for people and devices that do its part. With a token it may what the token may;\n"
+     "name with --topics and --streams what you will use, where its rules are not about whole words (docs/access.md).\n"
      "It runs on hosts with `messages: on` in kithd.yaml; [mqtt, websocket] opens these, too. What a service may do on it stands in its file: messages: {...}\n",
      kith_messages},
     {"send", "SUBJECT|QUEUE [TEXT | -]", 1, 2, F(ID) | F(LINES) | F(AFTER) | F(PRIORITY),

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "control/access/access_requests.h"
+#include "control/access/lost_tokens.h"
 #include "control/bridges/bridges.h"
 #include "control/commands/stay.h"
 #include "control/control_internal.h"
@@ -280,7 +281,9 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
     if (before)
         take_member(c, t, row, before);
     else if (rolebook_has_table(row->table))
-        door_row(c, row);
+        door_row(c, t, row);
+    else if (row->table == TABLE_ID_BUS_HOLDER)
+        bus_holders_row(&c->door.bus, &c->context, t, row);
     else if (row->table == TABLE_ID_REGISTRATION)
         registrations_row(&c->endpoints, &c->context, t,
                           row); /* nothing is placed or started because of it */
@@ -418,6 +421,7 @@ void control_sample(struct control *c, struct turn *t)
     flag_trials_look(&c->context, t);
     look_at_disks(c, t);
     app_token_sweep(&c->locals, &c->context, t);
+    lost_tokens_look(c, t);
     subscriptions_doubt(&c->door.subscriptions);
     control_hurry(c, t); /* the mesh says nothing more of a call that waits */
     scaling_look(c, t);

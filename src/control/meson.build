@@ -29,7 +29,7 @@ kith_control = static_library(
         'healing/heal_alerts.c', 'healing/heal_flows.c', 'healing/heal_hosts.c', 'healing/heal_slots.c', 'healing/heal_plan.c', 'healing/heal_requests.c', 'healing/heal_steps.c', 'healing/healing.c', 'healing/reaching.c', 'healing/slot_watch.c',
         'requests/answer.c', 'requests/app_figures.c', 'requests/backup.c', 'requests/check_now.c', 'requests/data.c', 'requests/exec.c', 'requests/explain.c', 'requests/find_instance.c', 'requests/lines.c', 'requests/outlook.c', 'requests/figures.c', 'requests/jobs.c', 'requests/logs.c', 'requests/mesh_told.c', 'requests/reads.c',
         'requests/request.c', 'requests/rollout.c', 'requests/why_abroad.c',
-        'access/access_requests.c', 'access/door.c', 'access/request_needs.c', 'access/needs_endpoints.c', 'access/needs_keys.c', 'access/quotas.c', 'access/role_requests.c', 'access/subscriptions.c', 'access/token_requests.c',
+        'access/access_requests.c', 'access/bus_holders.c', 'access/door.c', 'access/lost_tokens.c', 'access/request_needs.c', 'access/needs_endpoints.c', 'access/needs_keys.c', 'access/quotas.c', 'access/role_requests.c', 'access/subscriptions.c', 'access/token_requests.c',
         'control.c', 'settle.c', 'outside.c', 'counters.c',
     ),
     include_directories: kith_inc,

@@ -44,6 +44,7 @@ bool control_settle(struct control *c, struct turn *t)
         x->deadline_us = control_watch_lost(c, t);
         due(x, place_settle(&c->place, x, t));
         due(x, balance_settle(&c->place, &c->balance, x, t));
+        due(x, bus_holders_settle(&c->door.bus, x, t));
         if (all || late || x->dirty)
             host_settle(&c->place, &c->locals, x, t, all || x->dirty);
         if (x->mesh_asked)

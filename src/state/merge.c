@@ -6,6 +6,7 @@
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/graph.h"
+#include "wire/gen/holder.h"
 #include "wire/gen/rotation.h"
 #include "wire/gen/secret.h"
 
@@ -64,6 +65,7 @@ static const struct table_law laws[] = {
     [TABLE_ID_REALM] = {&realm_row_struct, RULE_MAJOR, false, 1, 64},
     [TABLE_ID_ROLE] = {&role_row_struct, RULE_MAJOR, false, 1, ROLE_ROW_NAME_MAX},
     [TABLE_ID_TOKEN] = {&token_row_struct, RULE_MAJOR, false, 32, 32},
+    [TABLE_ID_BUS_HOLDER] = {&bus_holder_row_struct, RULE_STAMP, false, 32, 32},
     [TABLE_ID_LOGIN] = {&login_row_struct, RULE_MAJOR, false, 1, LOGIN_ROW_NAME_MAX},
     [TABLE_ID_APP_TOKEN] = {&token_row_struct, RULE_OWN, false, 48, 48},
     [TABLE_ID_BRIDGE_STATE] = {&bridge_state_row_struct, RULE_OWN, false, 17, 80},

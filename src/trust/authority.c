@@ -413,6 +413,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_PUBLISH:
         return AUTHORITY_PUBLISH;
     case WIRE_SUBSCRIBE:
+    case WIRE_GET_BUS_KEY:
     case WIRE_TAKEN:
     case WIRE_UNSUBSCRIBE:
         return AUTHORITY_SUBSCRIBE;

@@ -1,5 +1,6 @@
 #include "control/access/access_requests.h"
 
+#include "control/access/bus_holders.h"
 #include "control/bridges/bridge_rights.h"
 #include "control/common/reply.h"
 #include "trust/access_text.h"
@@ -256,7 +257,7 @@ static const struct {
     {WIRE_GET_TOKENS, false, tokens_answer},
     {WIRE_PUT_TOKEN, true, tokens_put},
     {WIRE_REVOKE_TOKEN, false, tokens_revoke},
-    
+    {WIRE_GET_BUS_KEY, true, bus_holders_answer},
     {WIRE_GET_LOGINS, false, logins},
     {WIRE_PUT_LOGIN, true, put_login},
 };

@@ -40,11 +40,12 @@ void door_start(struct control *c, const struct turn *t)
     }
 }
 
-void door_row(struct control *c, const struct row *row)
+void door_row(struct control *c, const struct turn *t, const struct row *row)
 {
     rolebook_take(&c->context.rolebook, row->table, row->key, row->value);
     keyfeed_touch(&c->store.keyfeed, row->table, row->key);
     subscriptions_doubt(&c->door.subscriptions);
+    bus_holders_row(&c->door.bus, &c->context, t, row);
 }
 
 /* ---- what was decided ---- */

@@ -11,6 +11,7 @@
  * door_decided() hears of every change that is let through, before it is done and in the same step, and of every
  * refusal, also of those that HTTP has decided by itself.
  */
+#include "control/access/bus_holders.h"
 #include "control/access/subscriptions.h"
 #include "state/turn.h"
 
@@ -24,6 +25,8 @@ struct door { /* a zeroed one is valid */
         *who;                 /* of the request under way; owned, there from the first one on */
     struct envelope envelope; /* of the request in a bearing */
     struct subscriptions subscriptions;
+    struct bus_holders bus;
+    bool suspends;      /* tokens of some instances (lost_tokens.h) */
     kith_time quiet_us; /* until when nothing is logged */
     uint64_t unlogged;  /* bad tokens since the last line */
 };
@@ -32,6 +35,6 @@ void door_deinit(struct door *d);
 /* Takes in the rows that were stored. */
 void door_start(struct control *c, const struct turn *t);
 /* A row of the rolebook has changed. */
-void door_row(struct control *c, const struct row *row);
+void door_row(struct control *c, const struct turn *t, const struct row *row);
 
 #endif

@@ -8,6 +8,7 @@
 #include "wire/gen/bridge.h"
 #include "wire/gen/flag.h"
 #include "wire/gen/health.h"
+#include "wire/gen/holder.h"
 #include "wire/gen/secret.h"
 
 #include <string.h>
@@ -231,7 +232,7 @@ static void history(struct needs *n, const void *request)
         NEED_ALL(SEE, CLUSTER);
 }
 
-/* Its key is the service's own, for good; the other one may do everything there. */
+/* Its key is the service's own, for good; the other one may do everything there, and no token gets it. */
 static void bus(struct needs *n, const void *request)
 {
     const struct get_bus *r = request;
@@ -241,8 +242,16 @@ static void bus(struct needs *n, const void *request)
 
     if (spec)
         spec_needs(n, spec);
-    else
+    else if (r->service.len || !n->who->token)
         NEED_ALL(RUN, ANY);
+}
+
+static void bus_key(struct needs *n, const void *request)
+{
+    const struct get_bus_key *r = request;
+
+    for (uint32_t i = 0; i < r->needs_n; i++)
+        needs_add(n, r->needs[i].may, r->needs[i].on);
 }
 
 /* ---- the rest ---- */
@@ -270,6 +279,8 @@ static void conflicts(struct needs *n, const void *request)
     NEED_ALL(READ, CLUSTER);
     NEED_ALL(READ, KEY);
     NEED_ALL(READ, SERVICE);
+    NEED_ALL(READ, FLAG);
+    NEED_ALL(SEE, SECRET);
 }
 
 /* About himself anybody may ask, and anybody may give up his own token. */
@@ -346,6 +357,7 @@ static const struct line lines[] = {
     FREE(TAKEN),
     FREE(UNSUBSCRIBE),
     BY(GET_BUS, bus),
+    BY(GET_BUS_KEY, bus_key),
 
     FREE(GET_FLAGS),
     BY(PUT_FLAGS, put_flags),

@@ -73,8 +73,13 @@ static bool is_user(const struct context *c, struct bytes service)
     return spec && spec->bus.uses;
 }
 
-static void answer(const struct context *c, struct turn *t, const struct incoming *in,
-                   struct bytes user)
+static bool is_holder(const struct incoming *in)
+{
+    return in->rights && in->rights->token;
+}
+
+void bus_tell(const struct context *c, struct turn *t, const struct incoming *in, struct bytes user,
+              struct bytes edition)
 {
     const struct service *s = catalog_find(&c->catalog, bytes_str(BUS_SERVICE));
     struct bytes servers[BUS_SERVERS_MAX_ITEMS], mqtt[BUS_MQTT_MAX_ITEMS],
@@ -87,9 +92,11 @@ static void answer(const struct context *c, struct turn *t, const struct incomin
                        .mqtt_n = list_servers(c, s, BUS_MQTT, "", mqtt, &mem),
                        .websocket = websocket,
                        .websocket_n = list_servers(c, s, BUS_WEBSOCKET, "wss://", websocket, &mem),
-                       .user = user};
+                       .user = user,
+                       .holder = is_holder(in),
+                       .edition = edition};
 
-    if (!key32_is_zero(&c->bus)) {
+    if (user.len && !key32_is_zero(&c->bus)) {
         bus_keys_seed(&key, &c->bus, user);
         bus_keys_password(&password, &c->bus, user);
         bus_keys_authority(&authority, &c->bus);
@@ -118,9 +125,10 @@ void bus_answer(const struct context *c, struct turn *t, const struct incoming *
     if (get_bus_decode(&request, in->payload, &mem, &err))
         reply_bad(t, in, &err);
     else if (!request.service.len)
-        answer(c, t, in, bytes_str(BUS_OPERATOR));
+        bus_tell(c, t, in, bytes_str(is_holder(in) ? "" : BUS_OPERATOR),
+                 /* edition= */ (struct bytes){0});
     else if (is_user(c, request.service))
-        answer(c, t, in, request.service);
+        bus_tell(c, t, in, request.service, /* edition= */ (struct bytes){0});
     else
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "no service " BYTES_FMT " has `messages:` in its file, so it has no key",

@@ -4,5 +4,8 @@
 #include "control/common/context.h"
 
 void bus_answer(const struct context *c, struct turn *t, const struct incoming *in);
+/* Its answer, with the key of this user; of none if that is empty. */
+void bus_tell(const struct context *c, struct turn *t, const struct incoming *in, struct bytes user,
+              struct bytes edition);
 
 #endif

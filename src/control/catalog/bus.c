@@ -3,23 +3,38 @@
 #include "base/subject.h"
 #include "control/catalog/function_text.h"
 #include "control/catalog/values.h"
+#include "state/hash.h"
 #include "trust/bus_keys.h"
+#include "trust/bus_rights.h"
 
 #include <string.h>
 
 #define SYSTEM "$SYS"
 
-/* What who takes messages of a stream asks its servers, with the stream's name. */
-static const char *const stream_subjects[] = {
+#define HOLDER_BYTES                                                                               \
+    512u /* of a user's two lines beside its rights, and of the end of the accounts */
+
+/* What is asked of servers about a stream, whose name is in place of the % or else at the end. No wildcard stands
+ * before it: that would let a consumer of the same name be made on any other stream. */
+static const char *const seeing_subjects[] = {
     "$JS.API.STREAM.INFO.",
+    "$JS.API.CONSUMER.INFO.%.*",
+    "$JS.API.CONSUMER.NAMES.",
+    "$JS.API.CONSUMER.LIST.",
+    NULL,
+};
+static const char *const taking_subjects[] = {
     "$JS.API.STREAM.MSG.GET.",
     "$JS.API.DIRECT.GET.",
     "$JS.API.DIRECT.GET.%.>",
-    "$JS.API.CONSUMER.*.",
-    "$JS.API.CONSUMER.*.%.>",
-    "$JS.API.CONSUMER.*.*.%.>",
+    "$JS.API.CONSUMER.CREATE.",
+    "$JS.API.CONSUMER.CREATE.%.>",
+    "$JS.API.CONSUMER.DURABLE.CREATE.%.*",
+    "$JS.API.CONSUMER.DELETE.%.*",
+    "$JS.API.CONSUMER.MSG.NEXT.%.*",
     "$JS.ACK.%.>",
     "$JS.FC.%.>",
+    NULL,
 };
 
 bool bus_stream_may_cross(struct bytes name)
@@ -68,6 +83,15 @@ static void add_stream(struct list *l, const char *subject, struct bytes stream)
     buf_deinit(&before);
 }
 
+static void add_streams(struct list *l, const char *const *subjects, const struct bytes *streams,
+                        uint32_t n)
+{
+    for (uint32_t k = 0; k < n; k++) {
+        for (size_t i = 0; subjects[i]; i++)
+            add_stream(l, subjects[i], streams[k]);
+    }
+}
+
 /* MQTT's topic orders/# is for NATS orders.>, and orders itself; what it acknowledges comes by a subject of its own. */
 static void add_mqtt(struct list *l, const struct bus_spec *bus)
 {
@@ -94,10 +118,8 @@ static void print_rights(struct buf *out, const struct service_spec *spec, bool 
         add(&l, "", bytes_str(BUS_ALIVE ">"), "");
     if (bus->streams_n)
         add(&l, "", bytes_str("$JS.API.INFO"), "");
-    for (uint32_t k = 0; k < bus->streams_n; k++) {
-        for (size_t i = 0; i < sizeof(stream_subjects) / sizeof(*stream_subjects); i++)
-            add_stream(&l, stream_subjects[i], bus->streams[k]);
-    }
+    add_streams(&l, seeing_subjects, bus->streams, bus->streams_n);
+    add_streams(&l, taking_subjects, bus->streams, bus->streams_n);
     buf_str(out,
             l.begun ? "], subscribe: [" : "\"_\"], subscribe: ["); /* an empty list allows all */
     l.begun = false;
@@ -111,6 +133,69 @@ static void print_rights(struct buf *out, const struct service_spec *spec, bool 
         add(&l, "", bytes_str("$SRV.>"), "");
     add(&l, "_INBOX.", spec->name, ".>");
     buf_str(out, "], allow_responses: true}");
+}
+
+static void add_all(struct list *l, const char *before, const struct bus_subjects *s)
+{
+    for (uint32_t k = 0; k < s->count; k++)
+        add(l, before, s->items[k], "");
+}
+
+static void add_denied(struct list *l, const struct bus_subjects *denied, bool later)
+{
+    buf_str(l->out, denied->count ? "], deny: [" : "");
+    l->begun = false;
+    add_all(l, "", denied);
+    if (later)
+        add_all(l, "later.", denied);
+    buf_str(l->out, "]}");
+    l->begun = false;
+}
+
+static struct bytes holder_rights(const struct bus_rights *r, struct bytes user,
+                                  const char *edition, bool mqtt, struct arena *mem)
+{
+    struct buf text = {0}, *out = &text;
+    struct list l = {out, false};
+
+    buf_str(out, ", permissions: {publish: {allow: [");
+    add(&l, "_INBOX.", user, arena_printf(mem, ".*.%s", edition));
+    add_all(&l, "", &r->publish.allow);
+    add_all(&l, "later.", &r->publish.allow);
+    if (r->seen.count)
+        add(&l, "", bytes_str("$JS.API.INFO"), "");
+    if (r->seen.count && bytes_equal_str(r->seen.items[0], "*")) {
+        add(&l, "", bytes_str("$JS.API.STREAM.NAMES"), "");
+        add(&l, "", bytes_str("$JS.API.STREAM.LIST"), "");
+    }
+    add_streams(&l, seeing_subjects, r->seen.items, r->seen.count);
+    add_streams(&l, taking_subjects, r->read.items, r->read.count);
+    add_denied(&l, &r->publish.deny, /* later= */ true);
+    buf_str(out, ", subscribe: {allow: [");
+    add(&l, "_INBOX.", user, ".>");
+    add(&l, BUS_ALIVE "_INBOX.", user, ".>");
+    if (mqtt)
+        add(&l, "", bytes_str("$MQTT.sub.>"), "");
+    add_all(&l, "", &r->subscribe.allow);
+    add_denied(&l, &r->subscribe.deny, /* later= */ false);
+    /* Who may only read does not answer requests either. */
+    buf_str(out, r->publish.allow.count ? ", allow_responses: true}" : "}");
+    struct bytes kept = arena_bytes(mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return kept;
+}
+
+struct bytes bus_user_describe(struct bus_user *u, const struct bus_rights *r, struct arena *mem)
+{
+    if (r->all)
+        return (struct bytes){0};
+    uint64_t hash = hash64(holder_rights(r, u->name, "", /* mqtt= */ false, mem));
+    const char *edition = arena_printf(mem, "%016llx", (unsigned long long)hash);
+
+    u->rights = holder_rights(r, u->name, edition, /* mqtt= */ false, mem);
+    u->mqtt_rights = holder_rights(r, u->name, edition, /* mqtt= */ true, mem);
+    return bytes_str(edition);
 }
 
 /* `bus` NULL: names instead of keys. */
@@ -163,6 +248,20 @@ static void print_service(struct buf *out, const struct key32 *bus, const struct
     buf_str(out, "}\n");
 }
 
+/* One for whom the file has no room is left out, and may do nothing. */
+static void print_holder(struct buf *out, const struct key32 *bus, const struct bus_user *u,
+                         bool mqtt)
+{
+    if (bus && out->len + 2 * u->mqtt_rights.len + HOLDER_BYTES > FILE_SPEC_TEXT_MAX)
+        return;
+    print_user(out, bus, u->name);
+    buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->rights));
+    if (!mqtt)
+        return;
+    print_mqtt_user(out, bus, u->name);
+    buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->mqtt_rights));
+}
+
 static void print_accounts(struct buf *out, const struct catalog *c, const struct key32 *bus)
 {
     const struct service *s;
@@ -184,6 +283,8 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
         if (spec && spec->bus.uses && s->row.desired != DESIRED_REMOVED)
             print_service(out, bus, spec, mqtt);
     }
+    for (uint32_t i = 0; i < c->bus_users.count; i++)
+        print_holder(out, bus, &c->bus_users.items[i], mqtt);
     buf_str(out, "  ]}\n}\nsystem_account: SYS\n");
 }
 

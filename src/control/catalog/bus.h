@@ -3,7 +3,7 @@
 /*
  * What a service file has of the message bus: ${messages.WHAT}.
  *
- *   accounts     of nats-server's configuration: who may do what, by `messages:` of all services
+ *   accounts     of nats-server's configuration: who may do what, by `messages:` of all services and by tokens' roles
  *   certificate  with its secret key, of the server at this instance's address
  *   authority    by which a client knows the servers
  *   key          of the service itself, an nkey's seed
@@ -25,11 +25,16 @@
 #define BUS_WEBSOCKET   "websocket"
 #define BUS_OPERATOR    "$operator" /* a user that may do everything; no service is called so */
 
+struct bus_rights;
 struct values;
 
 /* Whether a stream or queue of this name can be exported at all. Those of Kith and of the servers cannot, since they
  * hold messages of all others; nor can what came from another cluster, NAME@CLUSTER. */
 bool bus_stream_may_cross(struct bytes name);
+
+/* Fills in what stands behind the user's name in the accounts; nothing if it may do everything. Returns the edition of
+ * that (proto/client.toml). All is in mem. */
+struct bytes bus_user_describe(struct bus_user *u, const struct bus_rights *r, struct arena *mem);
 
 /* Whether a specification may have ${messages.WHAT} in it. */
 bool bus_value_known(const struct service_spec *spec, struct bytes what);

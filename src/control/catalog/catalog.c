@@ -150,6 +150,7 @@ void catalog_deinit(struct catalog *c)
     sorted_list_deinit(&c->touched);
     sorted_list_deinit(&c->instances);
     leases_deinit(&c->leases);
+    arena_deinit(&c->bus_users.mem);
     arena_deinit(&c->scratch);
     specs_free(c->specs);
     graph_free(c->graph);

@@ -77,6 +77,15 @@ static inline int mention_compare(const struct mention *a, const struct mention 
 TREE_HEAD(mention_tree, mention);
 TREE_FUNCTIONS(mention_tree, mention, by_name, mention_compare)
 
+/* Holders of tokens whom the servers of the message bus are to know (access/bus_holders.h). */
+struct bus_users { /* a zeroed one is valid and empty */
+    struct arena mem;
+    struct bus_user {
+        struct bytes name, rights, mqtt_rights; /* bus_user_describe() */
+    } * items;
+    uint32_t count;
+};
+
 struct catalog {
     const struct members *members;
     const struct lost *lost; /* lost.h; borrowed */
@@ -95,6 +104,7 @@ struct catalog {
     uint64_t
         given; /* counts up with whatever may change what hosts are to have, see tally_keep() */
     struct voters voters;
+    struct bus_users bus_users;
     struct graph *graph;
     struct specs *specs;            /* that were decoded in this step */
     struct lookup_changes *lookups; /* hears of the names whose services change */

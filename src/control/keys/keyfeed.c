@@ -1,6 +1,7 @@
 #include "control/keys/keyfeed.h"
 
 #include "base/mem.h"
+#include "control/common/context.h"
 #include "control/keys/key_store.h"
 #include "control/keys/keyops.h"
 #include "state/state.h"
@@ -87,11 +88,16 @@ static struct told_session tell_session(struct key_store *store, struct context 
     return s;
 }
 
-static struct told_access tell_access(const struct turn *t, const struct keyfeed_name *n)
+/* The token of an instance on a host that is lost may count no longer although its row is there. */
+static struct told_access tell_access(const struct context *c, const struct turn *t,
+                                      const struct keyfeed_name *n)
 {
+    size_t node = sizeof(struct ulid);
     struct row row = {0};
 
-    (void)state_look(t->state, n->table, n->key, &row);
+    if (n->table != TABLE_ID_APP_TOKEN ||
+        rolebook_find(&c->rolebook, n->table, bytes_of(n->key.data + node, n->key.len - node)))
+        (void)state_look(t->state, n->table, n->key, &row);
     return (struct told_access){.table = n->table, .key = n->key, .value = row.value};
 }
 
@@ -124,7 +130,7 @@ void keyfeed_tell(struct key_store *store, struct context *c, struct turn *t)
         } else {
             if (!access)
                 e.keys.access = access = arena_array(&mem, KEYFEED_BATCH, sizeof(*access));
-            access[e.keys.access_n++] = tell_access(t, n);
+            access[e.keys.access_n++] = tell_access(c, t, n);
         }
     }
     e.keys.whole = !f->whole && count <= KEYFEED_BATCH;

@@ -7,6 +7,7 @@
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/graph.h"
+#include "wire/gen/holder.h"
 #include "wire/gen/rotation.h"
 #include "wire/gen/secret.h"
 
@@ -226,6 +227,9 @@ static struct bytes random_value(enum table_id table, struct rng *rng)
         break;
     case TABLE_ID_MAINTENANCE:
         maintenance_row_encode(&out, &(struct maintenance_row){.service = bytes_str("web")});
+        break;
+    case TABLE_ID_BUS_HOLDER:
+        bus_holder_row_encode(&out, &(struct bus_holder_row){0});
         break;
     default:
         encode_later(&out, table, n);

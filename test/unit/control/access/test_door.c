@@ -1,6 +1,8 @@
 #include "wire/gen/batch.h"
+#include "wire/gen/holder.h"
 #include "world.h"
 
+#include "control/catalog/bus.h"
 #include "trust/access_text.h"
 
 #include <stdio.h>
@@ -148,6 +150,19 @@ static void heal_all(struct world *w)
     world_pass(w, 100 * KITH_MS);
 }
 
+/* What daemons do once a second. */
+static void sample_all(struct world *w)
+{
+    for (unsigned node = 0; node < w->nodes_n; node++) {
+        if (!w->nodes[node].control)
+            continue;
+        struct turn t = world_begin(&w->nodes[node]);
+
+        control_sample(w->nodes[node].control, &t);
+        world_finish(&w->nodes[node], &t);
+    }
+}
+
 /* ---- tokens ---- */
 
 /* One peer is cut off. Somebody revokes the token and removes a role; before and after that others change both. */
@@ -189,6 +204,24 @@ static void revocation_beats_any_concurrent_change(void **state)
         assert_false(put_token(w, away, "ci", "admin", (struct put_token){0}));
         end(state);
         begin(state);
+    }
+}
+
+static void a_revocation_for_all_names_who_is_cut_off(void **state)
+{
+    struct world *w = *state;
+    struct revoke_token request = {.token = bytes_str("ci"), .ack.kind = ACK_KIND_ALL};
+    struct wire_error err;
+    struct done says;
+
+    give(w, role("ci", "see *"));
+    for (int cut = 0; cut < 2; cut++) {
+        if (cut)
+            world_isolate(w, 2);
+        ask(w, 0, NULL, WIRE_REVOKE_TOKEN, &request);
+        world_until(w, w->reply_kind == WIRE_DONE, 3 * KITH_SEC);
+        assert_int_equal(done_decode(&says, buf_bytes(&w->reply), &mem, &err), 0);
+        assert_int_equal(strstr(arena_str(&mem, says.text), "not yet at c (dead)") != NULL, cut);
     }
 }
 
@@ -266,6 +299,154 @@ static void an_instance_has_a_token_while_it_runs(void **state)
     world_pass(w, 100 * KITH_MS);
     for (unsigned node = 0; node < 3; node++)
         assert_false(is_good(w, node, token));
+}
+
+static const char *token_of_shop(struct world *w)
+{
+    char token[256];
+
+    assert_int_equal(sscanf(world_env(w, "shop"), "MODE=%255[^;]", token), 1);
+    return arena_str(&mem, bytes_str(token));
+}
+
+static void a_restart_ends_the_token_of_an_instance(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(apply(w, NULL, world_mode("shop", 1, "${token}")));
+    world_until(w, world_healthy(w, 0, "shop") == 1, KITH_MIN);
+    for (int round = 0; round < 3; round++) {
+        const char *former = token_of_shop(w);
+        unsigned host = world_host_of(w, "shop");
+
+        if (round == 1) { /* a daemon that has taken it up knows which token to end */
+            world_crash(w, host);
+            world_restart(w, host);
+            world_pass(w, 2 * KITH_SEC);
+            assert_true(is_good(w, 0, former));
+        }
+        if (round == 2) {
+            world_kill(w, host);
+            world_restart(w, host);
+        } else {
+            world_change(w, 0, COMMAND_KIND_RESTART, "shop", 0, false);
+        }
+        world_pass(w, 30 * KITH_SEC);
+        for (unsigned node = 0; node < 3; node++) {
+            assert_false(is_good(w, node, former));
+            assert_true(is_good(w, node, token_of_shop(w)));
+            assert_int_equal(w->nodes[node].control->context.rolebook.app_tokens_n, 1);
+        }
+    }
+}
+
+static void the_token_on_a_lost_host_ends_when_another_has_its_slot(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(apply(w, NULL, world_mode("shop", 1, "${token}")));
+    world_until(w, world_healthy(w, 0, "shop") == 1, KITH_MIN);
+    const char *former = token_of_shop(w);
+    unsigned host = world_host_of(w, "shop"), other = (host + 1) % 3;
+
+    world_power_off(w, host);
+    assert_true(is_good(w, other, former));
+    world_until(w, world_running(w, "shop") == 1, 5 * KITH_MIN);
+    sample_all(w);
+    assert_false(is_good(w, other, former));
+    assert_true(is_good(w, other, token_of_shop(w)));
+}
+
+/* ---- the message bus ---- */
+
+/* Of a request such as "write topic:a"; NULL: its key alone. False: it is refused. */
+static bool ask_bus(struct world *w, const char *token, const char *need)
+{
+    struct role_row needs = need ? role("", need) : (struct role_row){0};
+    bool given = ask(w, 0, token, WIRE_GET_BUS_KEY,
+                     &(struct get_bus_key){.needs = needs.rules, .needs_n = needs.rules_n});
+
+    world_pass(w, 10 * KITH_MS);
+    return given;
+}
+
+/* Whether the accounts have this, as another host writes them. */
+static bool accounts_have(struct world *w, const char *part)
+{
+    struct buf text = {0};
+
+    bus_values_changing(&text, &w->nodes[2].control->context.catalog, bytes_str("accounts"));
+    bool has = strstr(buf_cstr(&text), part) != NULL;
+
+    buf_deinit(&text);
+    return has;
+}
+
+static void the_bus_knows_a_token_from_its_first_use_to_its_end(void **state)
+{
+    struct world *w = *state;
+
+    give(w, role("shop", "write topic:orders.* read stream:shop-*"));
+    assert_false(accounts_have(w, "orders"));
+    assert_true(ask_bus(w, "shop", NULL) && accounts_have(w, "\"orders.>\""));
+    uint64_t digest = state_digest(w->nodes[0].state);
+
+    assert_true(ask_bus(w, "shop", "write topic:orders.new"));
+    assert_true(!ask_bus(w, "shop", "read stream:bank") &&
+                world_refused(w, "lacks read on stream:bank"));
+    assert_true(state_digest(w->nodes[0].state) == digest);
+    assert_true(ask_bus(w, "shop", "read stream:shop-mail") &&
+                accounts_have(w, "NEXT.shop-mail.*"));
+    assert_true(put_role(w, 1, NULL, role("shop", "write topic:prices"), false));
+    world_pass(w, 10 * KITH_MS);
+    assert_true(accounts_have(w, "prices") && !accounts_have(w, "orders") &&
+                !accounts_have(w, "shop-mail"));
+    world_crash(w, 2);
+    world_restart(w, 2);
+    world_pass(w, KITH_SEC);
+    assert_true(accounts_have(w, "prices"));
+    assert_true(revoke_token(w, 1, "shop"));
+    world_pass(w, 10 * KITH_MS);
+    assert_false(accounts_have(w, "prices"));
+    assert_true(put_token(w, 0, "short", "shop", (struct put_token){.lasts_ms = 5000}));
+    assert_true(ask_bus(w, "short", NULL) && accounts_have(w, "prices"));
+    world_pass(w, 5 * KITH_SEC);
+    assert_false(accounts_have(w, "prices"));
+}
+
+static void no_token_gets_the_key_of_operators(void **state)
+{
+    struct world *w = *state;
+    struct wire_error err;
+    struct bus says;
+
+    give(w, role("boss", "grant *"));
+    give(w, role("keys", "write key:*"));
+    assert_true(ask(w, 0, "boss", WIRE_GET_BUS, &(struct get_bus){0}));
+    assert_int_equal(bus_decode(&says, buf_bytes(&w->reply), &mem, &err), 0);
+    assert_true(says.holder && !says.user.len && !says.key.len && !says.password.len);
+    assert_true(!ask_bus(w, "keys", NULL) && world_refused(w, "no right on any topic"));
+    assert_true(!ask_bus(w, NULL, NULL) && world_refused(w, "without a token"));
+}
+
+static void the_bus_takes_so_many_tokens_and_names(void **state)
+{
+    struct world *w = *state;
+
+    give(w, role("all", "write topic:*"));
+    for (unsigned i = 0; i <= BUS_HOLDER_ROW_NAMED_MAX_ITEMS; i++)
+        assert_true(ask_bus(w, "all", arena_printf(&mem, "write topic:t%u.x", i)));
+    assert_true(!accounts_have(w, "\"t0.>") && accounts_have(w, "\"t1.>") &&
+                accounts_have(w, "\"t64.>"));
+    for (unsigned i = 1; i <= BUS_HOLDERS_MAX; i++) {
+        const char *name = arena_printf(&mem, "token-%u", i);
+
+        assert_true(put_token(w, 0, name, "operator", (struct put_token){0}));
+        assert_int_equal(ask(w, 0, name, WIRE_GET_BUS_KEY, &(struct get_bus_key){0}),
+                         i < BUS_HOLDERS_MAX);
+    }
+    assert_true(world_refused(w, "no room"));
+    assert_true(revoke_token(w, 0, "all") && ask_bus(w, "token-256", NULL));
 }
 
 /* ---- roles ---- */
@@ -356,7 +537,8 @@ static void a_service_gets_no_more_than_who_applies_it(void **state)
     assert_true(!apply(w, "shop", as_root) && world_refused(w, "run on node:*"));
     assert_true(!apply(w, "shop", talking) && world_refused(w, "write on topic:orders.*"));
     assert_false(apply(w, "shop", world_mode("kith-do", 1, "x")));
-    assert_false(ask(w, 0, "shop", WIRE_GET_BUS, &(struct get_bus){0}));
+    assert_false(
+        ask(w, 0, "shop", WIRE_GET_BUS, &(struct get_bus){.service = bytes_str("kith-bus")}));
     subject = bytes_str("orders.new");
     assert_true(apply(w, "shop", talking));
 }
@@ -461,10 +643,16 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(revocation_beats_any_concurrent_change),
+        STORY(a_revocation_for_all_names_who_is_cut_off),
         STORY(tokens_of_every_wrong_kind_are_told_apart),
         STORY(many_wrong_tokens_are_one_line_a_minute),
         STORY(a_hash_is_no_token),
         STORY(an_instance_has_a_token_while_it_runs),
+        STORY(a_restart_ends_the_token_of_an_instance),
+        STORY(the_token_on_a_lost_host_ends_when_another_has_its_slot),
+        STORY(the_bus_knows_a_token_from_its_first_use_to_its_end),
+        STORY(no_token_gets_the_key_of_operators),
+        STORY(the_bus_takes_so_many_tokens_and_names),
         STORY(the_last_right_to_grant_stays),
         STORY(nothing_is_written_for_older_members),
         STORY(without_a_right_nothing_is_changed),

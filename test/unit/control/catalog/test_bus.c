@@ -57,7 +57,8 @@ static void test_accounts_say_what_services_may_do(void **state)
     assert_non_null(strstr(
         accounts, "permissions: {publish: [\"orders.new\", \"later.orders.new\", \"$JS.API.INFO\", "
                   "\"$JS.API.STREAM.INFO.ORDERS\""));
-    assert_non_null(strstr(accounts, "\"$JS.API.CONSUMER.*.*.ORDERS.>\""));
+    assert_non_null(strstr(accounts, "\"$JS.API.CONSUMER.MSG.NEXT.ORDERS.*\""));
+    assert_null(strstr(accounts, "*.ORDERS")); /* a consumer of that name, on another stream */
     assert_non_null(strstr(accounts, "subscribe: [\"orders.>\", \"_INBOX.web.>\"]"));
     assert_null(strstr(accounts, "other"));
     assert_null(strstr(accounts, "password"));

@@ -1,0 +1,151 @@
+#!/usr/bin/python3
+"""A token on the message bus, with a real server: it may what its roles say, and no longer than they say so."""
+import json
+import os
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from fetch import fetched  # noqa: E402
+from nats import Nats, Refused  # noqa: E402
+
+# As Kith would write it, ten seconds later.
+SERVICES = """
+service: kith-nats
+run: {exec: [%s, -c, nats.conf]}
+ports: {client: auto}
+data: state
+check: {tcp: client, every: 200ms}
+files:
+  nats.conf: |
+    host: "${addr}"
+    port: ${port.client}
+    jetstream {store_dir: "${data}/alone", max_memory_store: 8MB, max_file_store: 10GB}
+    tls {cert_file: "server.pem", key_file: "server.pem", timeout: 10}
+    authorization {timeout: 10}
+    include "accounts.conf"
+  accounts.conf: {text: "${messages.accounts}", reload: HUP}
+  server.pem: "${messages.certificate}"
+"""
+RULES = [{"may": "write", "on": "topic:orders.*"}, {"deny": "topic:orders.cards.*"}, {"may": "read", "on": "stream:shop-*"},
+         {"may": "write", "on": "topic:tools*"}]
+
+
+def write(cluster, name, text):
+    path = os.path.join(cluster.folder, name)
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
+    return path
+
+
+def read(*path):
+    with open(os.path.join(*path), encoding="utf-8") as file:
+        return file.read().strip()
+
+
+def put_role(cluster, rules):
+    cluster.peers[0].kith("role", "apply", write(cluster, "role.yaml", json.dumps({"role": "shop", "rules": rules})))
+
+
+def start(cluster, *words):
+    """With Ada's token, by the network, and no key."""
+    env = {**os.environ, "KITH_DIR": os.path.join(cluster.folder, "no-keys"), "KITH_TOKEN": cluster.token}
+    return subprocess.Popen([cluster.program("kith"), "-a", cluster.peers[0].addr, *words], env=env, text=True,
+                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+
+def ada(cluster, *words):
+    process = start(cluster, *words, "--timeout", "60s")
+    said = process.communicate(timeout=90)[0]
+    return process.returncode, said.strip()
+
+
+def connect(cluster, example, folder):
+    """As the example of `kith messages FOLDER` says."""
+    name = example.split("_INBOX.")[1].split("'")[0] if "_INBOX." in example else "$operator"
+    return Nats(example.split("--server ")[1].split()[0], read(folder, "messages.nk"), read(folder, "messages-ca.pem"), name)
+
+
+def ada_connects(cluster):
+    folder = os.path.join(cluster.folder, "ada")
+    return connect(cluster, ada(cluster, "messages", folder, "--force")[1], folder)
+
+
+def allowed(client, act, subject):
+    act(subject)
+    try:
+        client.flush()
+    except Refused as e:
+        expect("why", "Permissions Violation" in str(e), True)
+        return False
+    return True
+
+
+def the_verbs_of_kith_have_its_rights(cluster):
+    """The verbs of the bus do what the roles allow, and else name the right that is missing."""
+    peer = cluster.peers[0]
+    peer.kith("stream", "new", "shop-orders", "orders.>", "--timeout", "60s")
+    peer.kith("stream", "new", "bank", "bank.>")
+    expect("send", ada(cluster, "send", "orders.new", "tea"), (0, ""))
+    expect("receive", ada(cluster, "receive", "shop-orders"), (0, "tea"))
+    expect("a call", "nobody answers it" in ada(cluster, "call", "tools-x.add")[1], True)
+    for words, lacks in (("send orders.cards.new x", "write on topic:orders.cards.new"), ("receive bank", "see on stream:bank"),
+                         ("stream", "see on stream:*"), ("stream new mine", "run on *"), ("call bank.pay", "write on topic:bank.pay")):
+        status, said = ada(cluster, *words.split())
+        expect(f"{words}: {said}", (status, "lacks " + lacks in said), (1, True))
+
+
+def the_servers_hold_any_client_to_them(cluster):
+    with ada_connects(cluster) as client:
+        for subject, may in (("orders.old", True), ("later.orders.old", True), ("orders.cards.new", False), ("bank.in", False),
+                             ("later.orders.cards.new", False), ("$JS.API.STREAM.MSG.GET.bank", False),
+                             ("$JS.API.CONSUMER.CREATE.bank.shop-orders.bank.in", False), ("$JS.API.STREAM.DELETE.shop-orders", False)):
+            expect("to publish to " + subject, allowed(client, lambda s: client.publish(s, b""), subject), may)
+        for subject, may in (("orders.>", True), ("orders.cards.new", False), (">", False), ("_INBOX.>", False)):
+            expect("to subscribe to " + subject, allowed(client, client.subscribe, subject), may)
+        cluster.peers[0].kith("send", "orders.cards.new", "kept from her")
+        cluster.peers[0].kith("send", "orders.new", "for her")
+        expect("what a wildcard brings", client.next().payload, b"for her")
+
+
+def is_closed(client):
+    try:
+        client.flush()
+    except (Refused, OSError) as e:
+        return "Permissions" not in str(e)
+    return False
+
+
+def rights_end_for_connections_that_stand(cluster):
+    """A change of the role and a revocation reach connections that stand."""
+    follower = start(cluster, "receive", "shop-orders", "--follow", "--timeout", "90s")
+    try:
+        expect("it follows", follower.stdout.readline(), "tea\n")
+        with ada_connects(cluster) as client:
+            put_role(cluster, RULES[1:])
+            wait("she may publish no longer", lambda: not allowed(client, lambda s: client.publish(s, b""), "orders.old"), 60)
+            cluster.peers[0].kith("token", "revoke", "ada")
+            wait("she is thrown out", lambda: is_closed(client), 60)
+        said = follower.communicate(timeout=90)[0]
+        expect(said, (follower.returncode, "the token was revoked" in said), (1, True))
+    finally:
+        follower.kill()
+        follower.wait()
+
+
+def main():
+    server = fetched(["nats-server"], "usr/sbin/nats-server")
+    with Cluster(1, net="127.0.225") as cluster:
+        peer = cluster.start().peers[0]
+        cluster.wait_alive(60)
+        peer.kith("apply", write(cluster, "services.yaml", SERVICES % server), "--wait", timeout=90)
+        put_role(cluster, RULES)
+        cluster.token = peer.kith("token", "create", "ada", "--role", "shop").strip()
+        os.mkdir(os.path.join(cluster.folder, "ada"))
+        return story(*on(cluster, the_verbs_of_kith_have_its_rights, the_servers_hold_any_client_to_them,
+                         rights_end_for_connections_that_stand))
+
+
+if __name__ == "__main__":
+    finish(main)
