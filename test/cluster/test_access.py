@@ -2,10 +2,12 @@
 """Who may do what, at every door of real daemons: socket, CURVE, HTTP, Consul's API, topics and the dashboard's cookie.
 
 KITH_PRINCIPALS: how many are drawn beside the ready-made ones (scripts/soak access has many)."""
+import base64
 import http.client
 import json
 import os
 import random
+import socket
 import subprocess
 import sys
 
@@ -13,10 +15,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from web import PORT  # noqa: E402
 
+DNS_PORT = 5487
 RIGHTS = ["deny", "see", "read", "write", "run", "grant"]
 READY_MADE = {"viewer": [("see", "*")], "operator": [("run", "*")], "admin": [("grant", "*")],
               "app:shop": [("write", "service:shop"), ("see", "service:*"), ("see", "node:*")]}
-PATTERNS = ["*", "service:*", "service:shop", "service:b*", "key:*", "key:shop/*", "key:shop/pay", "topic:*", "topic:orders.*", "access"]
+PATTERNS = ["*", "service:*", "service:shop", "service:b*", "key:*", "key:shop/*", "key:shop/pay", "topic:*", "topic:orders.*", "access",
+            "node:*", "agent:h2", "session:*", "event:de*", "query:*", "secret:db", "flag:*", "bridge:us", "cluster"]
 SERVICES = """
 service: shop
 env: {TOKEN: "${token}"}
@@ -66,7 +70,7 @@ def kith_may(cluster, addr, token, words):
     """A subscription goes on for as long as its time-out, which is also the time for the answer: so it is as short as can be."""
     for timeout in ("50ms", "500ms", "5s", "20s") if words[0] == "subscribe" else ("20s",):
         status, said = kith(cluster, addr, token, *words, "--timeout", timeout)
-        if status == 0 or "Permission denied" in said or "there is no role" in said:
+        if status == 0 or "Permission denied" in said or "there is no " in said:
             return "Permission denied" not in said
     raise Failed("kith %s: %s" % (" ".join(words), said))
 
@@ -116,6 +120,17 @@ def cells():
     for topic in ("orders.new", "audit"):
         yield "read", "topic:" + topic, ["subscribe", topic], ("GET", "/messages?pattern=" + topic, None), None
         yield "write", "topic:" + topic, ["publish", topic, "x"], ("POST", "/topics/" + topic, "x"), None
+    yield "write", "node:h2", None, None, ("PUT", "/agent/maintenance?enable=false", None)
+    yield "run", "node:h1", ["undrain", "h1"], ("POST", "/members/h1/undrain", None), None
+    yield "see", "agent:h2", ["info"], ("GET", "/info", None), ("GET", "/agent/self", None)
+    yield "write", "session:h2", None, None, ("PUT", "/session/create", '{"TTL": "10s"}')
+    yield "write", "event:deploy", None, None, ("PUT", "/event/fire/deploy", "x")
+    yield "write", "query:near", None, None, ("POST", "/query", '{"Name": "near", "Service": {"Service": "shop"}}')
+    yield "write", "secret:db", ["secret", "rm", "db"], ("DELETE", "/secrets/db", None), None
+    yield "read", "flag:dark", None, ("GET", "/flags/dark/value", None), None
+    yield "write", "flag:dark", ["flag", "rm", "dark"], ("DELETE", "/flags/dark", None), None
+    yield "grant", "bridge:us", ["bridge", "rm", "us"], ("DELETE", "/bridges/us", None), None
+    yield "see", "cluster", ["events"], ("GET", "/events", None), None
     yield "read", "access", ["role", "list"], ("GET", "/tokens", None), None
     yield "grant", "access", ["role", "rm", "none"], ("DELETE", "/roles/none", None), None
 
@@ -125,7 +140,7 @@ def principals(cluster):
         yield name, [rules], token_of(cluster, name, name)
     for number in range(int(os.environ.get("KITH_PRINCIPALS", "3"))):
         rng = random.Random(number)
-        roles = [[(rng.choice(RIGHTS), p) for p in rng.sample(PATTERNS, 4)] for _ in range(2)]
+        roles = [[(rng.choice(RIGHTS), p) for p in rng.sample(PATTERNS, 7)] for _ in range(2)]
         for i, rules in enumerate(roles):
             put_role(cluster, f"drawn-{number}-{i}", rules)
         yield f"drawn-{number}", roles, token_of(cluster, f"drawn-{number}", f"drawn-{number}-0", f"drawn-{number}-1")
@@ -155,6 +170,45 @@ def each_cell_is_as_the_model_says(cluster):
     print("  cells: %d allowed, %d refused" % (counts[True], counts[False]))
     if min(counts.values()) < 100:
         raise Failed("too few cells of one kind to say anything")
+
+
+def the_peers_own_token_and_keys_have_their_roles(cluster):
+    """http.token may do all of these, by header and by cookie; the socket's owner and an operator's key are admins."""
+    peer = cluster.peers[1]
+    cookie = cookie_of(peer, owner(peer))
+    for right, what, _, native, consul in cells():
+        for prefix, (method, path, body) in [(p, request) for p, request in (("/api/v1", native), ("/v1", consul)) if request]:
+            found = [ask(peer, method, prefix + path, *how)[0] == 403 for how in ((owner(peer), body), (None, body, cookie))]
+            expect(f"http.token refused {right} on {what}", found, [False, False])
+    for addr in (peer.socket, peer.addr):
+        expect("by " + addr, cluster.kith("can", "grant", "*", addr=addr).endswith("the role admin says grant on *\n"), True)
+
+
+def wrong_tokens_are_told_apart_at_each_door(cluster):
+    peer = cluster.peers[1]
+    expired = peer.kith("token", "create", "short", "--role", "viewer", "--expires", "1s").strip()
+    raw = base64.urlsafe_b64decode(expired[len("kith_"):] + "==")
+
+    def changed(at):
+        return "kith_" + base64.urlsafe_b64encode(raw[:at] + bytes([raw[at] ^ 1]) + raw[at + 1:]).decode().rstrip("=")
+    wait("it expires", lambda: "expired" in ask(peer, "GET", "/api/v1/whoami", expired)[2], 30)
+    for token, says in ((expired, "expired"), (changed(0), "another cluster"), (changed(len(raw) - 1), "does not know"),
+                        (expired[:-9], "damaged")):
+        for method, path, body in (("PUT", "/v1/kv/a", "v"), ("POST", "/api/v1/topics/a", "v")):
+            status, _, text = ask(peer, method, path, token, body)
+            expect(f"{says}, {path}: {text}", (status, says in text), (403, True))
+        expect(says + ", at the dashboard", "Set-Cookie" in ask(peer, "POST", "/ui/session", body=token)[1], False)
+        status, said = kith(cluster, peer.socket, token, "services")
+        expect(f"{says}, by kith: {said}", (status, says in said), (1, True))
+
+
+def all_programs_ask_with_the_token(cluster):
+    """Those that open their own connection, too: probe by CURVE without a key, and earn, which could read http.token."""
+    peer, token = cluster.peers[1], token_of(cluster, "looker", "viewer")
+    status, said = kith(cluster, peer.addr, token, "probe", peer.addr, "-o", "json")
+    expect("probe: " + said, '"h2"' in said, True)
+    status, said = kith(cluster, peer.socket, token, "earn", "off")
+    expect("earn: " + said, (status, "looker" in said and "lacks" in said), (1, True))
 
 
 def lists_are_filtered_and_say_so(cluster):
@@ -206,8 +260,12 @@ def an_instance_speaks_for_its_service(cluster):
     expect("who", json.loads(kith(cluster, peer.addr, token, "whoami", "-o", "json")[1])["name"], "app:shop")
     expect("its own", ask(peer, "PUT", "/v1/agent/service/register", token, '{"Name": "shop"}')[0], 200)
     expect("another", ask(peer, "PUT", "/v1/agent/service/register", token, '{"Name": "bank"}')[0], 403)
-    peer.kith("stop", "shop")
+    peer.kith("restart", "shop")
     wait("it ends with its process", lambda: ask(peer, "GET", "/api/v1/whoami", token)[0] == 403, 30)
+    fresh = wait("the next has another one", lambda: set(peer.kith("logs", "shop").split()[-1:]) - {token}, 30).pop()
+    wait("which is good", lambda: ask(peer, "GET", "/api/v1/whoami", fresh)[0] == 200, 30)
+    peer.kith("stop", "shop")
+    wait("until it is stopped", lambda: ask(peer, "GET", "/api/v1/whoami", fresh)[0] == 403, 30)
 
 
 def people_log_in_and_out(cluster):
@@ -228,6 +286,15 @@ def people_log_in_and_out(cluster):
     cluster.wait_alive(60)
 
 
+def addresses_by_dns(peer, name):
+    """How many."""
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
+        udp.settimeout(30)
+        labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
+        udp.sendto(bytes.fromhex("000101000001000000000000") + labels + bytes.fromhex("0000010001"), (peer.addr, DNS_PORT))
+        return int.from_bytes(udp.recv(512)[6:8], "big")
+
+
 def what_there_was_goes_on_until_a_role_says_otherwise(cluster):
     """Reading without a token, or with one that nobody knows; the peer's own token; and the role anonymous."""
     peer = cluster.peers[0]
@@ -239,6 +306,7 @@ def what_there_was_goes_on_until_a_role_says_otherwise(cluster):
     expect("what is open", ask(peer, "GET", "/v1/kv/shop/cart")[0], 200)
     expect("through the peer", json.loads(ask(peer, "GET", "/api/v1/services")[2]), [])
     expect("a token that nobody knows", ask(peer, "GET", "/v1/kv/shop/cart", "of-another-peer")[0], 403)
+    expect("DNS stays open", addresses_by_dns(peer, "h1.node.kith"), 1)
     expect("the peer's own", ask(peer, "PUT", "/v1/kv/bank", owner(peer), "v")[0], 200)
     peer.kith("role", "rm", "anonymous")
     wait("it is open again", lambda: ask(peer, "GET", "/v1/kv/bank")[0] == 200, 30)
@@ -254,7 +322,9 @@ def main():
     with Cluster(2, net="127.0.204") as cluster:
         cluster.start().wait_alive(60)
         cluster.peers[0].kith("apply", write(cluster, "services.yaml", SERVICES), "--wait", timeout=90)
-        return story(*on(cluster, each_cell_is_as_the_model_says, lists_are_filtered_and_say_so, a_revoked_token_is_refused_everywhere,
+        return story(*on(cluster, each_cell_is_as_the_model_says, the_peers_own_token_and_keys_have_their_roles,
+                         wrong_tokens_are_told_apart_at_each_door, all_programs_ask_with_the_token,
+                         lists_are_filtered_and_say_so, a_revoked_token_is_refused_everywhere,
                          an_instance_speaks_for_its_service, what_there_was_goes_on_until_a_role_says_otherwise,
                          too_many_requests_are_told_to_wait, people_log_in_and_out))
 
