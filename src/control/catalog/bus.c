@@ -9,8 +9,6 @@
 
 #include <string.h>
 
-#define SYSTEM "$SYS"
-
 #define HOLDER_BYTES                                                                               \
     512u /* of a user's two lines beside its rights, and of the end of the accounts */
 
@@ -262,14 +260,15 @@ static void print_holder(struct buf *out, const struct key32 *bus, const struct 
     buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->mqtt_rights));
 }
 
+/* The system account is not named, so servers use their built-in one. With each reload nats-server 2.9.10 replaces all
+ * accounts that its file names, but goes on noting its own subscriptions in the former system account. A server that
+ * connects later is not told of these, and its answers to requests about streams reach nobody. */
 static void print_accounts(struct buf *out, const struct catalog *c, const struct key32 *bus)
 {
     const struct service *s;
     bool mqtt = speaks_mqtt(c);
 
-    buf_str(out, "accounts {\n  SYS: {users: [\n");
-    print_user(out, bus, bytes_str(SYSTEM));
-    buf_str(out, "}\n  ]}\n  APP: {jetstream: enabled, users: [\n");
+    buf_str(out, "accounts {\n  APP: {jetstream: enabled, users: [\n");
     print_user(out, bus, bytes_str(BUS_OPERATOR));
     buf_str(out, "}\n");
     if (mqtt) {
@@ -285,7 +284,7 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
     }
     for (uint32_t i = 0; i < c->bus_users.count; i++)
         print_holder(out, bus, &c->bus_users.items[i], mqtt);
-    buf_str(out, "  ]}\n}\nsystem_account: SYS\n");
+    buf_str(out, "  ]}\n}\n");
 }
 
 /* ---- all ---- */

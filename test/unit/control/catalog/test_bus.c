@@ -61,6 +61,7 @@ static void test_accounts_say_what_services_may_do(void **state)
     assert_null(strstr(accounts, "*.ORDERS")); /* a consumer of that name, on another stream */
     assert_non_null(strstr(accounts, "subscribe: [\"orders.>\", \"_INBOX.web.>\"]"));
     assert_null(strstr(accounts, "other"));
+    assert_null(strstr(accounts, "SYS")); /* a reload would replace it */
     assert_null(strstr(accounts, "password"));
     assert_memory_equal(resolve(&v, "${messages.key}", &mem), "SU", 2);
     assert_memory_equal(resolve(&v, "${messages.certificate}", &mem), "-----BEGIN PRIVATE KEY", 22);
