@@ -1,5 +1,6 @@
 #include "control/bus/bus_service.h"
 
+#include "control/bus/bus_store.h"
 #include "control/catalog/bus.h"
 
 #define SIGNAL_HUP 1
@@ -48,25 +49,27 @@
         "timeout: 10}\n"                                                                           \
         "}\n"
 
-/* Where the file system cannot write through, it says so in the instance's log and goes on. What a server on its own
- * says of dead letters need not be written through: after a power cut it says the same again. */
-#define PREPARE                                                                                    \
-    "mkdir -p \"$1/$2\" && { chattr +SD \"$1/$2\" || echo \"the file system of $1 cannot write "   \
-    "through: a power cut of all hosts may cost the messages of the last two minutes\"; }"
-#define PREPARE_ALONE                                                                              \
-    PREPARE "; s=\"$1/$2/jetstream/APP/streams/" BUS_ADVISORIES                                    \
-            "\"; [ -d \"$s\" ] || { mkdir -p \"$s\" && chattr -SD \"$s\"; } 2>/dev/null || true"
-
 #define TEXT(s)                                                                                    \
     {                                                                                              \
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
     }
 
 static const struct bytes argv[] = {TEXT("nats-server"), TEXT("-c"), TEXT("nats.conf")};
-static const struct bytes prepare_alone[] = {TEXT("sh"), TEXT("-c"),      TEXT(PREPARE_ALONE),
-                                             TEXT("sh"), TEXT("${data}"), TEXT(ALONE)};
-static const struct bytes prepare_together[] = {TEXT("sh"), TEXT("-c"),      TEXT(PREPARE),
-                                                TEXT("sh"), TEXT("${data}"), TEXT(TOGETHER)};
+#define STORE(verb, folder)                                                                        \
+    {                                                                                              \
+        TEXT("sh"), TEXT(BUS_STORE_FILE), TEXT(verb), TEXT("${data}/" folder)                      \
+    }
+#define STORE_WORDS 4
+static const struct bytes prepare_alone[] = STORE("prepare", ALONE),
+                          prepare_together[] = STORE("prepare", TOGETHER),
+                          keep_alone[] = STORE("keep", ALONE),
+                          keep_together[] = STORE("keep", TOGETHER);
+#define KEEP(words)                                                                                \
+    {                                                                                              \
+        .kind = CHECK_KIND_EXEC, .argv = (words), .argv_n = STORE_WORDS, .every_ms = 2000,         \
+        .timeout_ms = 20000, .fail = 2, .pass = 1                                                  \
+    }
+static const struct check_spec keeps_alone = KEEP(keep_alone), keeps_together = KEEP(keep_together);
 #define PORTS                                                                                      \
     {.name = TEXT("client"), .port = 4222}, {.name = TEXT("route")},                               \
     {                                                                                              \
@@ -87,11 +90,12 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
      .mode = 0600,                                                                                 \
      .signal = SIGNAL_HUP},                                                                        \
         {.path = TEXT("server.pem"), .text = TEXT("${messages.certificate}"), .mode = 0600},       \
+        {.path = TEXT(BUS_STORE_FILE), .text = TEXT(BUS_STORE_SCRIPT)},                            \
     {                                                                                              \
         .path = TEXT("authority.pem"), .text = TEXT("${messages.authority}")                       \
     }
 
-#define FILES_N 4
+#define FILES_N 5
 #define FILES(conf)                                                                                \
     {                                                                                              \
         {.path = TEXT("nats.conf"), .text = TEXT(conf)}, REST                                      \
@@ -154,7 +158,8 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors
                     .unhealthy_ms = UNHEALTHY_MS},
         .stop = {.grace_ms = 60000},
         .before_start = {.argv = servers > 1 ? prepare_together : prepare_alone,
-                         .argv_n = COUNT(prepare_alone)},
+                         .argv_n = STORE_WORDS},
+        .liveness = servers > 1 ? &keeps_together : NULL,
         .data = DATA_KIND_STATE,
         .files = servers > 1 ? together[doors] : alone[doors],
         .files_n = FILES_N,
@@ -163,6 +168,11 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors
         .apart = true,
     };
     open_ports(ret, doors);
+}
+
+const struct check_spec *bus_service_keep_grown(void)
+{
+    return &keeps_alone;
 }
 
 /* It begins as root, whose the daemon's socket is, and is nobody soon. Two at a time would deliver twice. */

@@ -25,6 +25,8 @@ unsigned bus_doors_read(struct bytes tag);  /* what it does not know is passed o
 
 /* Points to what is static. */
 void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors);
+/* The liveness check of three servers that have their stores where a single one has it (bus_store.h). */
+const struct check_spec *bus_service_keep_grown(void);
 /* The service BUS_BRIDGE, which moves messages to and from other clusters. Likewise. */
 void bus_service_fill_bridge(struct service_spec *ret);
 
