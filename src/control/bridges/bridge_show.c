@@ -4,11 +4,14 @@
 #include "control/bridges/exports.h"
 #include "control/bridges/may_leave.h"
 #include "control/bridges/residency.h"
+#include "control/catalog/patterns.h"
 #include "control/catalog/service_status.h"
 #include "control/common/context.h"
 #include "control/common/reply.h"
 #include "trust/keys.h"
 #include "wire/text.h"
+
+#include <string.h>
 
 static void add_services(const struct turn *t, struct bridge_info *ret, struct arena *mem)
 {
@@ -88,6 +91,27 @@ static void add_held_messages(const struct bridge *b, const struct residency_row
     }
 }
 
+/* The other way: queues of that cluster, which a rule names as QUEUE@CLUSTER, get no messages from this one. */
+static void add_held_abroad(const struct bridge *b, const struct residency_row *rules,
+                            const struct residency_rule *rule, struct bytes *held, uint32_t *held_n,
+                            struct arena *mem)
+{
+    for (uint32_t i = 0; i < rule->queues_n + rule->streams_n; i++) {
+        struct bytes pattern =
+            i < rule->queues_n ? rule->queues[i] : rule->streams[i - rule->queues_n];
+        const uint8_t *at = memchr(pattern.data, '@', pattern.len);
+
+        if (!at)
+            continue;
+        struct bytes name = bytes_str(arena_printf(mem, "%.*s@" BYTES_FMT, (int)(at - pattern.data),
+                                                   (const char *)pattern.data, BYTES_ARG(b->name)));
+
+        if (patterns_match(&pattern, 1, name) &&
+            bytes_equal(may_leave_messages_rule(name, b, rules), rule->name))
+            add_held_messages(b, rules, &name, 1, held, held_n, mem);
+    }
+}
+
 /* What is exported, and kept by a residency rule or the other cluster's role. */
 static void add_held(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                      const struct bridge *b, struct bridge_info *ret, struct arena *mem)
@@ -109,6 +133,8 @@ static void add_held(const struct endpoint_set *ep, const struct context *c, con
     exports_deinit(&all);
     add_held_messages(b, &rules, b->row.streams, b->row.streams_n, held, &ret->held_n, mem);
     add_held_messages(b, &rules, b->row.queues, b->row.queues_n, held, &ret->held_n, mem);
+    for (uint32_t i = 0; i < rules.rules_n; i++)
+        add_held_abroad(b, &rules, &rules.rules[i], held, &ret->held_n, mem);
 }
 
 static struct bridge_info about(const struct endpoint_set *ep, const struct context *c,
