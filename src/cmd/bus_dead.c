@@ -1,4 +1,5 @@
 /* Dead letters: what they need, and how people bring them back. bus_move.c moves them. */
+#include "cmd/bus_growing.h"
 #include "cmd/bus_rule.h"
 #include "cmd/bus_sweep.h"
 #include "cmd/kith_ask.h"
@@ -10,6 +11,8 @@
 #include <unistd.h>
 
 #define DEADLINE_NS INT64_C(30000000000) /* after which comes again what was not acknowledged */
+#define AT_ONCE_US  (30 * KITH_SEC)      /* work that fails sooner has not come to run */
+#define AT_ONCE_MAX 10
 
 /* ---- what it needs ---- */
 
@@ -66,6 +69,19 @@ static int create_all(struct bus_link *b)
     {                                                                                              \
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
     }
+
+int bus_work_roaming(struct kith *k, int (*work)(struct kith *k, unsigned turn))
+{
+    for (unsigned turn = 0, at_once = 0;; turn++) {
+        kith_time began_us = ask_now();
+        int status = work(k, turn);
+
+        at_once = ask_now() - began_us < AT_ONCE_US ? at_once + 1 : 0;
+        if (status == KITH_DONE || at_once == AT_ONCE_MAX)
+            return status;
+        ask_pause();
+    }
+}
 
 int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, uint32_t argv_n)
 {
@@ -129,38 +145,45 @@ int bus_dead_prepare(struct bus_link *b)
     return status ? status : bus_helper_apply(b->k, BUS_HELPER, "queue");
 }
 
-/* Until a connection is lost: whoever has started it starts it again. */
-static int move_and_sweep(struct kith *k, struct nats *const *links, bool several)
+/* Until a connection is lost. */
+static int move_and_sweep(struct bus_link *links, unsigned turn)
 {
+    struct nats *all[BUS_LINKS];
     struct sweep sweep = {0};
 
-    if (!several) {
-        bus_move(links, KITH_NEVER);
-    } else if (bus_open(&sweep.link, k) == KITH_DONE) {
-        while (sweep.link.nats && bus_move(links, ask_now() + SWEEP_EVERY))
-            sweep_queues(&sweep);
+    for (size_t i = 0; i < BUS_LINKS; i++)
+        all[i] = links[i].nats;
+    if (bus_replicas(&links[0]) == 1) {
+        bus_move(all, KITH_NEVER);
+    } else {
+        while (bus_move(all, ask_now() + SWEEP_EVERY)) {
+            if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].k, turn) == KITH_DONE)
+                sweep_queues(&sweep);
+        }
     }
     sweep_deinit(&sweep);
-    return kith_failed("the message bus is gone");
+    return kith_failed("a server of the message bus is lost or silent: trying the next one");
+}
+
+static int serve(struct kith *k, unsigned turn)
+{
+    struct bus_link links[BUS_LINKS] = {0};
+    int status = bus_open_roaming(&links[0], k, turn);
+
+    if (status == KITH_DONE)
+        status = create_all(&links[0]);
+    for (size_t i = 1; status == KITH_DONE && i < BUS_LINKS; i++)
+        status = bus_open_roaming(&links[i], k, links[0].turn);
+    if (status == KITH_DONE)
+        status = move_and_sweep(links, links[0].turn);
+    for (size_t i = 0; i < BUS_LINKS; i++)
+        bus_close(&links[i]);
+    return status;
 }
 
 int bus_serve(struct kith *k)
 {
-    struct bus_link links[BUS_LINKS] = {0};
-    struct nats *all[BUS_LINKS];
-    int status = KITH_DONE;
-
-    for (size_t i = 0; status == KITH_DONE && i < BUS_LINKS; i++) {
-        status = bus_open(&links[i], k);
-        all[i] = links[i].nats;
-    }
-    if (status == KITH_DONE)
-        status = create_all(&links[0]);
-    if (status == KITH_DONE)
-        status = move_and_sweep(k, all, bus_replicas(&links[0]) > 1);
-    for (size_t i = 0; i < BUS_LINKS; i++)
-        bus_close(&links[i]);
-    return status;
+    return bus_work_roaming(k, serve);
 }
 
 /* ---- what people do with them ---- */
@@ -264,6 +287,27 @@ static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uin
     return status;
 }
 
+/* Of a name without dead letters: it may be mistyped. Those of rules go by a name that is no stream's. */
+static int check_known(struct bus_link *b, const char *name)
+{
+    char what[160];
+    struct bus_refusal refusal;
+
+    if (strcmp(name, BUS_RULES) == 0)
+        return KITH_DONE;
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    json_t *info = bus_try(b, what, NULL, &refusal);
+
+    json_decref(info);
+    if (info || !refusal.code)
+        return info ? KITH_DONE : KITH_FAILED;
+    if (refusal.code != 404)
+        return kith_failed("%s: %s", name, refusal.text);
+    return bus_growing_told(b->k, bytes_str(name))
+               ? KITH_FAILED
+               : kith_failed("there is no queue %s: `kith queue` lists them", name);
+}
+
 int bus_queue_retry(struct kith *k)
 {
     static struct retry t; /* too large for the stack */
@@ -273,9 +317,11 @@ int bus_queue_retry(struct kith *k)
     int status = bus_check_name(k, name);
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
     if (status == KITH_DONE)
         status = retry_all(&b, &t, name, &done);
+    if (status == KITH_DONE && !done)
+        status = check_known(&b, name);
     arena_deinit(&t.mem);
     bus_close(&b);
     return status ? status

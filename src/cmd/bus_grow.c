@@ -14,6 +14,7 @@
 #include "cmd/bus_grow.h"
 
 #include "base/subject.h"
+#include "cmd/bus_growing.h"
 #include "cmd/bus_rule.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_wait.h"
@@ -275,6 +276,8 @@ static void extend(struct service_spec *spec, struct arena *mem)
     spec->files = files;
     spec->count = BUS_SERVERS;
     spec->apart = true;
+    if (!spec->liveness)
+        spec->liveness = bus_service_keep_grown();
 }
 
 static int convert(struct kith *k)
@@ -348,8 +351,10 @@ int bus_grow(struct kith *k)
         if (status == KITH_DONE)
             status = save_all(&b);
         saved = status == KITH_DONE;
-        if (saved)
+        if (saved) {
+            bus_growing_mark(k, /* grows= */ true);
             status = for_all(&b, remove_one);
+        }
         bus_close(&b);
         if (status == KITH_DONE)
             status = convert(k);
@@ -359,7 +364,9 @@ int bus_grow(struct kith *k)
     saved = saved || status == KITH_DONE;
     if (status == KITH_DONE)
         status = grow_restore(&b);
-    if (status != KITH_DONE && saved)
+    if (status == KITH_DONE)
+        bus_growing_mark(k, /* grows= */ false);
+    else if (saved)
         kith_tell("streams that are missing now are safe in %s: say the same again to go on",
                   kith_word(k, 0));
     bus_close(&b);

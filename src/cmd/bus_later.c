@@ -119,7 +119,7 @@ void later_take(struct later *t, const struct nats_frame *f)
 
 void later_ask(struct later *t)
 {
-    if (!t->pull.token && LATER_PLACES - t->n >= LATER_PULL)
+    if (!bus_pull_is_out(&t->pull) && LATER_PLACES - t->n >= LATER_PULL)
         bus_pull_ask(&t->pull, t->link, BUS_LATER, LATER_PULL, ++t->rounds * LATER_PLACES);
 }
 

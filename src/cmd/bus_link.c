@@ -1,200 +1,20 @@
-/* The way to the message bus: who one is there, and requests to JetStream. */
+/* Requests to JetStream, and messages that streams are to keep. */
+#include "cmd/bus_growing.h"
 #include "cmd/bus_verbs.h"
 #include "cmd/kith_ask.h"
-#include "store/file.h"
-#include "trust/keys.h"
-#include "wire/gen/holder.h"
 
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define REQUEST_MS 15000 /* a new leader takes 4 to 9 s */
 #define ATTEMPT_US (2 * KITH_SEC)
 #define LONG_US    (10 * KITH_SEC) /* after which who waits for ever looks for another server */
-#define FILE_MAX   65536u
 #define REFUSED    400
 #define NO_PEERS                                                                                   \
     10005 /* of JetStream's errors: servers that have just started do not know each other yet */
 #define STORE_FULL 10077 /* of JetStream's errors: "maximum messages exceeded" and the like */
-
-/* ---- who ---- */
-
-static int read_part(struct bytes *ret, const char *folder, const char *name, struct arena *mem)
-{
-    struct buf path = {0}, text = {0};
-
-    buf_printf(&path, "%s/%s", folder, name);
-    int r = file_read(&text, buf_cstr(&path), FILE_MAX);
-    struct bytes all = buf_bytes(&text);
-
-    while (all.len && all.data[all.len - 1] <= ' ')
-        all.len--;
-    *ret = arena_bytes(mem, all);
-    int status = r ? kith_failed("cannot read %s", buf_cstr(&path)) : KITH_DONE;
-
-    keys_wipe(text.data, text.len);
-    buf_deinit(&text);
-    buf_deinit(&path);
-    return status;
-}
-
-/* $KITH_MESSAGES */
-static int by_folder(struct bus *ret, const char *folder, struct arena *mem)
-{
-    struct bytes text, *servers = arena_array(mem, BUS_SERVERS_MAX_ITEMS, sizeof(*servers));
-    int status = read_part(&ret->key, folder, "messages.nk", mem);
-
-    if (status == KITH_DONE)
-        status = read_part(&ret->authority, folder, "messages-ca.pem", mem);
-    if (status == KITH_DONE)
-        status = read_part(&text, folder, "messages-servers", mem);
-    if (status)
-        return status;
-    ret->servers = servers;
-    while (text.len && ret->servers_n < BUS_SERVERS_MAX_ITEMS) {
-        const uint8_t *comma = memchr(text.data, ',', text.len);
-        size_t len = comma ? (size_t)(comma - text.data) : text.len;
-
-        servers[ret->servers_n++] = bytes_of(text.data, len);
-        text = bytes_of(text.data + len + (comma != NULL), text.len - len - (comma != NULL));
-    }
-    return ret->servers_n ? KITH_DONE : kith_failed("%s/messages-servers is empty", folder);
-}
-
-/* `quiet`: once, and without a word. */
-static int by_peer(struct bus *ret, struct kith *k, bool quiet)
-{
-    struct get_bus request = {0};
-    int status = KITH_FAILED;
-    const struct bus *says;
-
-    if (quiet) {
-        struct ask a = ask_once(k, WIRE_GET_BUS, &request, ASK_TIMEOUT_MS);
-
-        says = a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.answer : NULL;
-        if (!says || !says->servers_n || !says->key.len)
-            return KITH_FAILED;
-    } else {
-        says = ask_bus(k, /* service= */ NULL, &status);
-        if (says && says->holder)
-            says = ask(k, WIRE_GET_BUS_KEY, &(struct get_bus_key){0}, WIRE_BUS, &status);
-    }
-    if (!says)
-        return status;
-    *ret = *says;
-    return says->key.len ? KITH_DONE
-                         : kith_failed("this host does not know the cluster's keys yet: ask again");
-}
-
-static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why)
-{
-    const char *name = getenv("KITH_MESSAGES_NAME"); /* of the service whose key it is */
-    struct bytes servers[BUS_SERVERS_MAX_ITEMS];
-
-    for (uint32_t i = 0; i < who->servers_n; i++)
-        servers[i] = who->servers[(i + b->turn) % who->servers_n];
-    b->nats =
-        nats_open(&(struct nats_config){.servers = servers,
-                                        .servers_n = who->servers_n,
-                                        .key = who->key,
-                                        .authority = who->authority,
-                                        .name = who->holder ? who->user
-                                                            : bytes_str(name ? name : "$operator")},
-                  b->until_us, why);
-    arena_reset(&b->k->mem);
-    return b->nats ? KITH_DONE : KITH_FAILED;
-}
-
-static int open_again(struct bus_link *b);
-
-static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
-{
-    const char *folder = getenv("KITH_MESSAGES");
-    struct bus who = {0};
-    struct buf why = {0};
-    int status = folder ? by_folder(&who, folder, &k->mem) : by_peer(&who, k, /* quiet= */ false);
-
-    *ret = (struct bus_link){.k = k, .turn = turn, .holder.is = who.holder};
-    bus_renew(ret);
-    if (status == KITH_DONE && connect_as(ret, &who, &why))
-        status =
-            ret->holder.is && strstr(buf_cstr(&why), "Authorization Violation")
-                ? open_again(ret) /* they learn of a token's key in a moment */
-                : kith_failed("no server of the message bus can be reached: %s", buf_cstr(&why));
-    buf_deinit(&why);
-    return status;
-}
-
-int bus_open(struct bus_link *ret, struct kith *k)
-{
-    return open_first(ret, k, /* turn= */ 0);
-}
-
-int bus_open_roaming(struct bus_link *ret, struct kith *k, unsigned turn)
-{
-    int status = open_first(ret, k, turn);
-
-    ret->roams = true;
-    return status;
-}
-
-/* The connection is lost, or its server silent: opens another one until requests are late. */
-static int open_again(struct bus_link *b)
-{
-    const char *folder = getenv("KITH_MESSAGES");
-    bool told = false;
-
-    bus_close(b);
-    b->turn += b->roams;
-    for (;;) {
-        struct bus who = {0};
-        struct buf why = {0};
-        bool refused = false;
-        const struct bus *own = b->holder.is ? bus_holder_key(b->k, &b->holder, &refused) : NULL;
-
-        if (refused || (folder && by_folder(&who, folder, &b->k->mem)))
-            return KITH_FAILED;
-        if (own)
-            connect_as(b, own, &why);
-        else if (folder || by_peer(&who, b->k, /* quiet= */ true) == KITH_DONE)
-            connect_as(b, &who, &why);
-        buf_deinit(&why);
-        if (b->nats || ask_now() >= b->until_us)
-            break;
-        if (!told && b->end_us)
-            kith_tell("kith: no server of the message bus can be reached: waiting for one");
-        told = true;
-        ask_pause();
-    }
-    if (b->nats && told && b->end_us)
-        kith_tell("kith: the message bus is back");
-    return b->nats ? KITH_DONE : kith_failed("no server of the message bus can be reached");
-}
-
-void bus_renew(struct bus_link *b)
-{
-    b->until_us = b->end_us ? b->end_us : ask_now() + ask_timeout_ms(b->k, REQUEST_MS) * KITH_MS;
-}
-
-int bus_replicas(const struct bus_link *b)
-{
-    return nats_server(b->nats)->clustered ? 3 : 1;
-}
-
-void bus_close(struct bus_link *b)
-{
-    nats_close(b->nats);
-    b->nats = NULL;
-}
-
-int bus_failed(struct bus_link *b, int r)
-{
-    if (r == NATS_LATE)
-        return kith_failed(
-            "the message bus does not answer in time: `kith why kith-nats` may say why");
-    return kith_failed("the message bus: %s", nats_why(b->nats));
-}
+#define NO_LEADER                                                                                  \
+    "the servers of the message bus cannot do it now: `kith logs kith-nats` may say why"
 
 /* ---- requests ---- */
 
@@ -234,6 +54,10 @@ static json_t *once(struct bus_link *b, struct nats_message m, struct bus_refusa
 {
     struct nats_frame f;
 
+    if (!b->nats && bus_open_again(b)) {
+        refuse(ret, 0, "the connection was lost");
+        return NULL;
+    }
     if (bus_need_subject(b, m.subject)) {
         refuse(ret, 0, "it is not allowed");
         return NULL;
@@ -245,7 +69,7 @@ static json_t *once(struct bus_link *b, struct nats_message m, struct bus_refusa
     if (r == NATS_LATE && !b->end_us && !roams) {
         refuse(ret, BUS_UNAVAILABLE, "it does not answer in time");
     } else if (r) { /* for who waits long a server that is silent is as one that is gone */
-        refuse(ret, open_again(b) ? 0 : BUS_UNAVAILABLE, "the connection was lost");
+        refuse(ret, bus_open_again(b) ? 0 : BUS_UNAVAILABLE, "the connection was lost");
     } else if (nats_frame_status(&f)) {
         refuse(ret, (int)nats_frame_status(&f), "nobody takes this subject");
         ret->nobody = true;
@@ -267,7 +91,7 @@ int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *re
 
         if (r == 0 && nats_frame_status(ret) != BUS_UNAVAILABLE)
             return KITH_DONE;
-        if (r && open_again(b))
+        if (r && bus_open_again(b))
             return KITH_FAILED;
         if (ask_now() >= b->until_us)
             return bus_failed(b, NATS_LATE);
@@ -281,9 +105,12 @@ static json_t *again_and_again(struct bus_link *b, struct nats_message m, struct
     for (;;) {
         json_t *answer = once(b, m, ret);
 
-        if (answer || ret->code != BUS_UNAVAILABLE || ask_now() >= b->until_us ||
-            (ends && ends(b, m)))
+        if (answer || ret->code != BUS_UNAVAILABLE || (ends && ends(b, m)))
             return answer;
+        if (ask_now() >= b->until_us) { /* a stream without a leader takes nothing either */
+            refuse(ret, BUS_UNAVAILABLE, NO_LEADER);
+            return NULL;
+        }
         ask_pause();
     }
 }
@@ -344,8 +171,10 @@ bool bus_is_for_nobody(struct bus_link *b, struct nats_message m)
     return ret;
 }
 
-int bus_for_nobody(struct bytes subject)
+int bus_for_nobody(struct kith *k, struct bytes subject)
 {
+    if (bus_growing_told(k, subject))
+        return KITH_FAILED;
     if (memchr(subject.data, '@', subject.len))
         return kith_failed("no queue takes " BYTES_FMT
                            ": the other cluster has to export it, with `kith bridge "
@@ -378,7 +207,7 @@ static int store_again(struct bus_link *b, struct nats_message m)
     json_t *answer = again_and_again(b, m, &refusal, bus_is_for_nobody);
 
     if (!answer && refusal.code && refusal.nobody)
-        bus_for_nobody(m.subject);
+        bus_for_nobody(b->k, m.subject);
     else if (!answer && refusal.code)
         kith_failed(BYTES_FMT " was not taken: %s", BYTES_ARG(m.subject), refusal.text);
     json_decref(answer);
@@ -389,6 +218,8 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
 {
     struct together t = {0};
 
+    if (!b->nats && bus_open_again(b))
+        return KITH_FAILED;
     if (n && bus_need_subject(b, letters[0].subject))
         return KITH_FAILED;
     for (size_t i = 0; i < n; i++) {
@@ -400,7 +231,7 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
     }
     int r = nats_request_all(b->nats, t.messages, n, take_kept, &t,
                              kith_time_min(b->until_us, ask_now() + ATTEMPT_US));
-    int status = r == NATS_LOST ? open_again(b) : KITH_DONE;
+    int status = r == NATS_LOST ? bus_open_again(b) : KITH_DONE;
 
     for (size_t i = 0; i < n; i++) {
         if (status == KITH_DONE && !t.kept[i])

@@ -22,11 +22,13 @@
 #define MANY                                                                                       \
     32 /* with so many on their way answers are let gather: each by itself costs both sides more */
 #define REST_NS     2000000
-#define ANSWER_S    15   /* for any answer */
+#define ANSWER_S    15 /* for any answer */
+#define PULL_LATE_S 5
 #define HEADERS_MAX 1024 /* bytes that a dead letter has more */
 #define TEXT_MAX    300
 /* What may be on its way at once: a server drops a client that is 64 MB behind, and sends a message in base64. */
 #define BYTES_MAX (32u << 20)
+#define LOOK_US   (5 * KITH_SEC) /* whether an answer is overdue */
 #define KINDS     64
 #define KIND_US   (10 * KITH_SEC) /* for which is remembered what a stream is */
 
@@ -63,7 +65,8 @@ struct mover {
     struct kind kinds[KINDS];
     size_t kinds_at;
     struct later later;
-    kith_time heard_us; /* when an answer came last */
+    kith_time
+        heard_us[BUS_LINKS]; /* when it last got on: ASKS for dead letters, DELAYS for the others */
 };
 
 static void post(struct mover *t, struct letter *l, enum step step, struct nats_message m)
@@ -217,6 +220,12 @@ static void remove_original(struct mover *t, struct letter *l)
         remove_it(t, l);
 }
 
+/* A server of 2.9 that has restarted may number messages otherwise than its leader does. */
+static bool numbers_agree(const struct nats_server *s)
+{
+    return !s->clustered || s->version >= 2010;
+}
+
 static void take_kind(struct mover *t, struct letter *l, json_t *info)
 {
     if (!info) {
@@ -226,7 +235,8 @@ static void take_kind(struct mover *t, struct letter *l, json_t *info)
     struct kind *kind = &t->kinds[t->kinds_at++ % KINDS];
 
     kind->queue = bus_is_queue(info);
-    kind->direct = json_is_true(json_object_get(json_object_get(info, "config"), "allow_direct"));
+    kind->direct = json_is_true(json_object_get(json_object_get(info, "config"), "allow_direct")) &&
+                   numbers_agree(nats_server(t->links[ASKS]));
     kind->until_us = ask_now() + KIND_US;
     memcpy(kind->stream, l->stream, sizeof(kind->stream));
     remove_original(t, l);
@@ -301,9 +311,16 @@ void bus_pull_ask(struct bus_pull *p, struct nats *n, const char *stream, size_t
 
     snprintf(subject, sizeof(subject), "$JS.API.CONSUMER.MSG.NEXT.%s." BUS_WORKERS, stream);
     snprintf(want, sizeof(want), "{\"batch\":%zu,\"expires\":%d000000000}", batch, BUS_PULL_S);
-    *p = (struct bus_pull){.token = token, .left = batch};
+    *p = (struct bus_pull){.token = token,
+                           .left = batch,
+                           .late_us = ask_now() + (BUS_PULL_S + PULL_LATE_S) * KITH_SEC};
     nats_post(n, (struct nats_message){.subject = bytes_str(subject), .payload = bytes_str(want)},
               token);
+}
+
+bool bus_pull_is_out(const struct bus_pull *p)
+{
+    return p->token && ask_now() < p->late_us;
 }
 
 bool bus_pull_ends(struct bus_pull *p, uint64_t token)
@@ -325,7 +342,7 @@ bool bus_pull_counts(struct bus_pull *p)
 
 static void ask_more(struct mover *t)
 {
-    if (!t->pull.token && LETTERS - t->n >= PULL)
+    if (!bus_pull_is_out(&t->pull) && LETTERS - t->n >= PULL)
         bus_pull_ask(&t->pull, t->links[ASKS], BUS_ADVISORIES, PULL, ++t->rounds * LETTERS);
     get_more(t);
     later_ask(&t->later);
@@ -349,14 +366,21 @@ static void take(struct mover *t, size_t link, const struct nats_frame *f)
     }
 }
 
-/* A server that led is gone, and with it what it was asked. */
+/* A server is gone, and with it what it was asked. */
 static void forget(struct mover *t)
 {
     for (size_t i = 0; i < LETTERS; i++)
         t->letters[i].step = FREE;
     t->n = t->gets = t->bytes = t->waiting_n = 0;
     t->pull.token = 0;
+    t->links = NULL;
     later_forget(&t->later);
+}
+
+/* That there are no more messages does not count while others wait for their answers. */
+static bool is_progress(const struct mover *t, size_t link, const struct nats_frame *f)
+{
+    return !nats_frame_status(f) || !(link == DELAYS ? t->later.n : t->n);
 }
 
 /* All that came, then waits for more. */
@@ -368,7 +392,8 @@ static int turn(struct mover *t, kith_time until_us)
 
     for (size_t i = 0; i < BUS_LINKS; i++) {
         while ((r = nats_next(t->links[i], &f, /* until_us= */ 0)) == 0) {
-            t->heard_us = ask_now();
+            if (is_progress(t, i, &f))
+                t->heard_us[i == DELAYS ? DELAYS : ASKS] = ask_now();
             take(t, i, &f);
             ask_more(t);
             any = true;
@@ -381,27 +406,32 @@ static int turn(struct mover *t, kith_time until_us)
     return any ? 0 : nats_wait(t->links, BUS_LINKS, until_us);
 }
 
+/* Either part has waited in vain. Each has a clock of its own: one may go on while the other's leader is gone. */
+static bool is_stuck(const struct mover *t)
+{
+    kith_time since_us = ask_now() - ANSWER_S * KITH_SEC;
+
+    return (t->n && t->heard_us[ASKS] < since_us) ||
+           (t->later.n && t->heard_us[DELAYS] < since_us) ||
+           (t->heard_us[ASKS] < since_us - BUS_PULL_S * KITH_SEC);
+}
+
 bool bus_move(struct nats *const *links, kith_time until_us)
 {
     static struct mover t; /* too large for the stack */
-    int r = 0;
+    bool well = true;
 
     if (!t.links)
-        t.heard_us = ask_now();
+        t.heard_us[ASKS] = t.heard_us[DELAYS] = ask_now();
     t.links = links;
     t.later.link = links[DELAYS];
-    while (r != NATS_LOST && ask_now() < until_us) {
+    while (well && ask_now() < until_us) {
         ask_more(&t);
-        kith_time late_us =
-            t.heard_us + (t.n || t.later.n ? ANSWER_S : BUS_PULL_S + ANSWER_S) * KITH_SEC;
-
-        r = turn(&t, kith_time_min(late_us, until_us));
-        if (r == NATS_LATE && ask_now() >= late_us) {
-            forget(&t);
-            t.heard_us = ask_now();
-        }
+        well = turn(&t, kith_time_min(ask_now() + LOOK_US, until_us)) != NATS_LOST && !is_stuck(&t);
     }
     arena_deinit(&t.mem);
     t.mem = (struct arena){0};
-    return r != NATS_LOST;
+    if (!well)
+        forget(&t);
+    return well;
 }

@@ -1,5 +1,6 @@
 /* `kith receive`: prints the messages that a queue or stream has, and goes on with another server when one is lost. */
 #include "base/mem.h"
+#include "cmd/bus_growing.h"
 #include "cmd/bus_verbs.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_object.h"
@@ -8,10 +9,21 @@
 #include "view/view_yaml.h"
 #include "wire/text.h"
 
+#include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
+#define AHEAD    16 /* messages asked for at once: a server drops a client that is 64 MB behind */
+#define IN_A_ROW 3  /* after so many more are expected */
+#define AHEAD_US (2 * KITH_SEC)
+
+struct ahead {
+    struct arena mem;
+    struct bus_stored messages[AHEAD]; /* seq 0: it did not come */
+    size_t at;
+};
 
 struct receiver {
     struct bus_link *b;
@@ -21,6 +33,8 @@ struct receiver {
     kith_time until_us; /* --timeout */
     uint64_t seq;       /* the next that is looked at */
     bool ranked;        /* the queue has priorities */
+    uint64_t in_a_row;  /* messages that were there at once, and without a gap */
+    struct ahead ahead;
 };
 
 static json_t *headers_object(struct bytes lines)
@@ -91,12 +105,46 @@ static int print_one(struct kith *k, const struct bus_stored *m, uint64_t tries)
 
 enum { RECEIVE_NONE = -1 }; /* beside exit statuses: there is none now */
 
+static void take_ahead(void *arg, size_t i, const struct nats_frame *f)
+{
+    struct ahead *a = arg;
+
+    (void)bus_stored_read(&a->messages[i], f, &a->mem);
+}
+
+/* Those with the next numbers, since one request at a time spends most of it waiting. From the first one that is
+ * missing, for whatever reason, look() goes on by itself. */
+static void read_ahead(struct receiver *r)
+{
+    struct ahead *a = &r->ahead;
+    struct nats_message asks[AHEAD];
+
+    arena_reset(&a->mem);
+    memset(a->messages, 0, sizeof(a->messages));
+    a->at = 0;
+    for (size_t i = 0; i < AHEAD; i++)
+        asks[i] = (struct nats_message){
+            .subject = bytes_str(arena_printf(&a->mem, "$JS.API.STREAM.MSG.GET.%s", r->name)),
+            .payload = bytes_str(arena_printf(&a->mem, "{\"seq\":%" PRIu64 "}", r->seq + i))};
+    (void)nats_request_all(r->b->nats, asks, AHEAD, take_ahead, a, ask_now() + AHEAD_US);
+}
+
 /* Shows the next message, and takes nothing. */
 static int look(struct receiver *r)
 {
+    struct ahead *a = &r->ahead;
     struct bus_stored m;
+
+    if (r->in_a_row >= IN_A_ROW && (a->at == AHEAD || r->in_a_row == IN_A_ROW))
+        read_ahead(r);
+    if (r->in_a_row >= IN_A_ROW && a->messages[a->at].seq == r->seq) {
+        r->seq++;
+        r->in_a_row++;
+        return print_one(r->b->k, &a->messages[a->at++], 0);
+    }
     int found = bus_stored_next(r->b, &m, r->name, r->seq, ">", &r->b->k->mem);
 
+    r->in_a_row = !found && m.seq == r->seq && r->in_a_row < IN_A_ROW ? r->in_a_row + 1 : 0;
     if (found)
         return found == BUS_NONE ? RECEIVE_NONE : KITH_FAILED;
     r->seq = m.seq + 1;
@@ -222,6 +270,8 @@ static int check_there(struct bus_link *b, const char *name, bool queue, bool *r
     json_decref(info);
     if (info || !refusal.code)
         return info ? KITH_DONE : KITH_FAILED;
+    if (refusal.code == 404 && bus_growing_told(b->k, bytes_str(name)))
+        return KITH_FAILED;
     if (refusal.code == 404 && strchr(name, '@'))
         return kith_failed(
             queue
@@ -262,6 +312,7 @@ int bus_receive(struct kith *k)
     b.end_us = r.waits ? r.until_us : 0;
     if (status == KITH_DONE)
         status = receive_all(&r, takes ? take : look);
+    arena_deinit(&r.ahead.mem);
     bus_close(&b);
     return status;
 }

@@ -245,7 +245,7 @@ int bus_rule_do(struct kith *k)
     int status = bus_own_peer(k);
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
     if (status == KITH_DONE)
         status = bus_be_nobody();
     while (status == KITH_DONE) {

@@ -66,7 +66,7 @@ static void take_answer(void *arg, size_t i, const struct nats_frame *f)
 }
 
 /* Asks all that are to be asked, until they answer; their answers take the place of what was asked. */
-static void call_all(struct rule_out *out, bool *done)
+static int call_all(struct rule_out *out, bool *done)
 {
     kith_time until_us = ask_now() + OUT_S * KITH_SEC;
     struct nats_message m[BUS_TOGETHER];
@@ -86,10 +86,17 @@ static void call_all(struct rule_out *out, bool *done)
                 .payload = out->waits[i].letter.payload};
         }
         if (!n || ask_now() >= until_us)
-            return;
-        if (nats_request_all(out->b->nats, m, n, take_answer, &answers, ask_now() + CALL_US))
-            bus_renew(out->b);
-        else
+            return KITH_DONE;
+        int r = out->b->nats ? nats_request_all(out->b->nats, m, n, take_answer, &answers,
+                                                ask_now() + CALL_US)
+                             : NATS_LOST;
+
+        bus_renew(out->b);
+        if (r == NATS_LOST && bus_open_again(out->b))
+            return KITH_FAILED;
+        if (r == NATS_LOST) /* that took none of their time */
+            until_us = ask_now() + OUT_S * KITH_SEC;
+        if (r != NATS_LATE)
             ask_pause();
     }
 }
@@ -110,14 +117,24 @@ static int store_each(struct rule_out *out, const struct bus_letter *letters, si
     return status;
 }
 
+/* For who listens now. */
+static int say(struct rule_out *out, const struct bus_letter *l)
+{
+    if (!out->b->nats)
+        return KITH_FAILED;
+    nats_say(
+        out->b->nats,
+        (struct nats_message){.subject = l->subject, .headers = l->headers, .payload = l->payload});
+    return KITH_DONE;
+}
+
 static int flush(struct rule_out *out)
 {
     struct bus_letter letters[BUS_TOGETHER];
     bool done[BUS_TOGETHER] = {false};
     size_t n = 0;
-    int status = KITH_DONE;
+    int status = call_all(out, done);
 
-    call_all(out, done);
     for (size_t i = 0; status == KITH_DONE && i < out->n; i++) {
         struct rule_waits *w = &out->waits[i];
 
@@ -127,11 +144,7 @@ static int flush(struct rule_out *out)
         else if (w->call.len && !done[i])
             status = bury(out, w->letter, w->call, "nobody answers");
         else if (w->letter.subject.len && !is_kept(out, w->letter.subject))
-            nats_post(out->b->nats,
-                      (struct nats_message){.subject = w->letter.subject,
-                                            .headers = w->letter.headers,
-                                            .payload = w->letter.payload},
-                      /* token= */ 0);
+            status = say(out, &w->letter);
         else if (w->letter.subject.len && !rule_seen(out, w))
             letters[n++] = w->letter;
     }

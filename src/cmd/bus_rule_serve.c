@@ -3,7 +3,7 @@
  * change while it runs. Messages come by one connection, in the order of each stream; results go out by another,
  * which waits for disks.
  *
- * Whatever goes wrong with the bus ends it. Kith starts it again, here or elsewhere, and it goes on from what was
+ * When anything goes wrong with the bus it begins anew at the next server, as it does on another host, from what was
  * kept: some messages are looked at once more, and give the same results by the same ids.
  */
 #include "base/mem.h"
@@ -15,9 +15,9 @@
 #include <string.h>
 
 #define BATCH          256
-#define WAITS_MS       30000
+#define WAITS_MS       10000
 #define WAITS_LEAST_MS 500
-#define SILENCE_US     (45 * KITH_SEC) /* the bus says that there is nothing more often than that */
+#define SILENCE_US     (25 * KITH_SEC) /* the bus says that there is nothing more often than that */
 #define AGAIN_US       (10 * KITH_SEC) /* for a rule whose stream is not there */
 #define SAVE_US        KITH_SEC
 #define SAVE_SHARE     20 /* of the time at most one part is spent on keeping what rules remember */
@@ -337,13 +337,15 @@ static int serve(struct serving *s)
     return status ? status : save_all(s);
 }
 
-int bus_rule_serve(struct kith *k)
+static int open_and_serve(struct kith *k, unsigned turn)
 {
     static struct serving s; /* too large for the stack */
-    int status = bus_open(&s.in, k);
 
-    if (status == KITH_DONE)
-        status = bus_open(&s.out_link, k);
+    if (ends)
+        return KITH_DONE;
+    memset(&s, 0, sizeof(s));
+    int status = bus_open_roaming(&s.out_link, k, turn);
+
     s.out.b = &s.out_link;
     if (status == KITH_DONE)
         status = bus_bucket_prepare(&s.out_link, BUS_RULES);
@@ -353,6 +355,8 @@ int bus_rule_serve(struct kith *k)
         status = bus_tap_open(&s.out_link, &s.files.tap, "KV_" BUS_RULES, "$KV." BUS_RULES ".*",
                               (struct bus_from){.all = true});
     if (status == KITH_DONE)
+        status = bus_open_roaming(&s.in, k, s.out_link.turn);
+    if (status == KITH_DONE)
         status = serve(&s);
     while (s.jobs)
         end_job(&s, s.jobs->name);
@@ -361,4 +365,9 @@ int bus_rule_serve(struct kith *k)
     bus_close(&s.in);
     bus_close(&s.out_link);
     return status;
+}
+
+int bus_rule_serve(struct kith *k)
+{
+    return bus_work_roaming(k, open_and_serve);
 }

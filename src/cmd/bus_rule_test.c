@@ -10,11 +10,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BATCH 256
+#define BATCH     256
+#define BATCH_MS  45000          /* a server falls silent, and the others elect new leaders */
+#define SILENT_US (5 * KITH_SEC) /* after which another server is asked */
+#define NO_MORE   404
+#define TOO_FEW   408
 
 /* A source, with the messages that were read ahead. */
 struct past {
     struct bus_tap tap;
+    const char *subject;
+    struct bus_from from; /* of what has not been read yet */
     struct arena mem;
     struct rule_message ahead[BATCH];
     size_t at, n;
@@ -56,30 +62,58 @@ static void print(void *arg, const struct rule_result *r)
     t->status = kith_print(k);
 }
 
+/* Adds to those that were read ahead. False: the connection is lost, or the server that had the tap. */
+static bool read_some(struct bus_link *b, struct past *p, uint32_t source, size_t wanted,
+                      uint64_t token)
+{
+    struct nats_delivery d;
+    struct nats_frame f;
+    uint64_t ends;
+
+    bus_tap_ask(&p->tap, b->nats, wanted - p->n, /* waits_ms= */ 0, token);
+    while (p->n < wanted) {
+        if (nats_next(b->nats, &f, kith_time_min(b->until_us, ask_now() + SILENT_US)))
+            return false;
+        if (nats_token(b->nats, &f, &ends) && ends == token) /* some may have gone meanwhile */
+            return nats_frame_status(&f) == NO_MORE || nats_frame_status(&f) == TOO_FEW;
+        if (!bus_tap_gave(&p->tap, &f, &d))
+            continue;
+        p->ahead[p->n++] =
+            (struct rule_message){source, d.seq, d.at_ms, arena_bytes(&p->mem, f.subject),
+                                  arena_bytes(&p->mem, f.payload)};
+        p->from = (struct bus_from){.seq = d.seq + 1};
+    }
+    return true;
+}
+
+/* At another server, behind the last message that came. What was published since the trial began stays out of it. */
+static int open_again(struct bus_link *b, struct past *p)
+{
+    struct bus_tap former = p->tap;
+
+    if (ask_now() >= b->until_us)
+        return bus_failed(b, NATS_LATE);
+    int status = bus_open_again(b);
+
+    if (status == KITH_DONE)
+        status = bus_tap_open(b, &p->tap, former.stream, p->subject, p->from);
+    p->tap.left = former.left;
+    return status;
+}
+
 /* The next ones, once all are used. KITH_DONE, also when there are no more. */
 static int read_ahead(struct bus_link *b, struct past *p, uint32_t source, uint64_t *token)
 {
     size_t wanted = p->tap.left < BATCH ? p->tap.left : BATCH;
-    struct nats_delivery d;
-    struct nats_frame f;
-    uint64_t ends;
-    int r = 0;
 
     if (p->at < p->n || !wanted)
         return KITH_DONE;
     arena_reset(&p->mem);
-    bus_renew(b);
-    bus_tap_ask(&p->tap, b->nats, wanted, /* waits_ms= */ 0, ++*token);
-    for (p->at = p->n = 0; p->n < wanted;) {
-        r = nats_next(b->nats, &f, b->until_us);
-        if (r)
-            return bus_failed(b, r);
-        if (nats_token(b->nats, &f, &ends) && ends == *token)
-            break; /* some have gone meanwhile */
-        if (bus_tap_gave(&p->tap, &f, &d))
-            p->ahead[p->n++] =
-                (struct rule_message){source, d.seq, d.at_ms, arena_bytes(&p->mem, f.subject),
-                                      arena_bytes(&p->mem, f.payload)};
+    b->until_us = ask_now() + ask_timeout_ms(b->k, BATCH_MS) * KITH_MS;
+    p->at = p->n = 0;
+    while (!read_some(b, p, source, wanted, ++*token)) {
+        if (open_again(b, p))
+            return KITH_FAILED;
     }
     p->tap.left = p->n ? p->tap.left - p->n : 0;
     return KITH_DONE;
@@ -135,10 +169,12 @@ static int try_one(struct bus_link *b, const struct rule_spec *spec, int64_t fro
     struct rule_run *run = rule_run_new(rule, spec->from_n, from_ms, print, &t);
 
     for (uint32_t i = 0; status == KITH_DONE && i < spec->from_n; i++) {
+        pasts[i].subject = arena_str(mem, spec->from[i]);
+        pasts[i].from = (struct bus_from){.at_ms = from_ms, .all = true};
+        bus_renew(b);
         status = bus_rule_stream(b, stream, sizeof(stream), spec->from[i], NULL);
         if (status == KITH_DONE)
-            status = bus_tap_open(b, &pasts[i].tap, stream, arena_str(mem, spec->from[i]),
-                                  (struct bus_from){.at_ms = from_ms, .all = true});
+            status = bus_tap_open(b, &pasts[i].tap, stream, pasts[i].subject, pasts[i].from);
     }
     if (status == KITH_DONE)
         status = run_past(&t, run, pasts, spec->from_n);
@@ -165,7 +201,7 @@ int bus_rule_test(struct kith *k)
         files_read_other(kith_word(k, 0), bus_rules_reader, &read, &mem, "nothing was tried");
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++)
         status = try_one(&b, &read.specs[i], from_ms, &mem);
     bus_close(&b);

@@ -88,7 +88,7 @@ int bus_rule_apply(struct kith *k)
                                   "the rules stay as they are");
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++)
         status = check_sources(&b, &read.specs[i]);
     if (status == KITH_DONE)
@@ -160,7 +160,7 @@ int bus_rule_list(struct kith *k)
     struct bus_link b = {0};
     struct bus_stored m = {0};
     json_t *rows = json_array();
-    int status = bus_open(&b, k), r = 0;
+    int status = bus_open_roaming(&b, k, /* turn= */ 0), r = 0;
 
     while (status == KITH_DONE && r == 0) {
         struct bus_refusal refusal = {0};
@@ -203,7 +203,7 @@ int bus_rule_show(struct kith *k)
     struct arena mem = {0};
     struct bus_link b = {0};
     struct bus_stored m = {0};
-    int status = bus_open(&b, k);
+    int status = bus_open_roaming(&b, k, /* turn= */ 0);
 
     if (status == KITH_DONE)
         status = find(&b, &m, kith_word(k, 0), &mem);
@@ -257,7 +257,7 @@ int bus_rule_remove(struct kith *k)
     struct bus_stored m = {0};
     struct ulid drawn = ask_fresh_id();
     struct ulid_text id = ulid_text(&drawn);
-    int status = bus_open(&b, k);
+    int status = bus_open_roaming(&b, k, /* turn= */ 0);
 
     if (status == KITH_DONE)
         status = find(&b, &m, name, &mem);

@@ -190,7 +190,7 @@ static int delay(struct bus_link *b, struct address *to)
 {
     struct buf subject = {0};
     bool nobody = bus_is_for_nobody(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
-    int status = nobody ? bus_for_nobody(buf_bytes(&to->subject)) : KITH_DONE;
+    int status = nobody ? bus_for_nobody(b->k, buf_bytes(&to->subject)) : KITH_DONE;
 
     if (!nobody && bus_may(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
         status = bus_dead_prepare(b);

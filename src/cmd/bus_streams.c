@@ -1,5 +1,6 @@
 /* `kith stream` and `kith queue`: what there is, and making and removing it. */
 #include "base/subject.h"
+#include "cmd/bus_growing.h"
 #include "cmd/bus_verbs.h"
 #include "cmd/kith_ask.h"
 #include "spec/units.h"
@@ -173,6 +174,8 @@ static int show_one(struct bus_link *b, const char *name, bool queue)
     struct bus_refusal refusal;
     json_t *info = bus_try(b, what, NULL, &refusal);
 
+    if (!info && refusal.code == 404 && bus_growing_told(b->k, bytes_str(name)))
+        return KITH_FAILED;
     if (!info && refusal.code)
         return refusal.code == 404
                    ? kith_failed("there is no %s %s", queue ? "queue" : "stream", name)
@@ -358,6 +361,8 @@ static int make(struct kith *k, bool queue, int (*rest)(struct bus_link *b))
     json_t *subjects = NULL;
     int status = subjects_of(k, &subjects);
 
+    if (status == KITH_DONE && bus_growing_told(k, bytes_str(kith_word(k, 0))))
+        status = KITH_FAILED; /* it would be in the way of the one that comes back */
     if (status == KITH_DONE)
         status = bus_open_roaming(&b, k, /* turn= */ 0);
     if (status == KITH_DONE)

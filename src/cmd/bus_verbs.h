@@ -40,9 +40,14 @@ struct bus_link {
 /* As the operator or the holder of a token, by what the peer says; or as who $KITH_MESSAGES names: a folder with
  * messages.nk, messages-ca.pem and messages-servers. */
 int bus_open(struct bus_link *ret, struct kith *k);
-/* The same for who only makes requests: when a server is silent the next one is asked, beginning with `turn`. Servers
- * of 2.9 that have read their accounts again do not pass on the answers of one that has restarted since. */
+/* The same for who only makes requests: when a server is silent the next one is asked, beginning with `turn`. */
 int bus_open_roaming(struct bus_link *ret, struct kith *k, unsigned turn);
+bool bus_open_quietly(struct bus_link *ret, struct kith *k); /* likewise; false: nothing is said */
+/* The connection is lost, or its server silent: opens another one, until requests are late. */
+int bus_open_again(struct bus_link *b);
+/* For services whose work is tied to connections: whenever `work` fails it begins anew, with the next server first. It
+ * is given up, so that Kith shows that something is wrong, when it fails at once several times in a row. */
+int bus_work_roaming(struct kith *k, int (*work)(struct kith *k, unsigned turn));
 void bus_close(struct bus_link *b);
 void bus_renew(struct bus_link *b); /* requests have their whole time again */
 
@@ -104,7 +109,7 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n);
 
 /* Whether no stream takes its subject; while there is no leader, that cannot be told. */
 bool bus_is_for_nobody(struct bus_link *b, struct nats_message m);
-int bus_for_nobody(struct bytes subject); /* says so */
+int bus_for_nobody(struct kith *k, struct bytes subject); /* says so */
 
 /* Makes the streams that dead letters and delays need, and has the service `kith-bus` move them. */
 int bus_dead_prepare(struct bus_link *b);
@@ -159,6 +164,7 @@ int bus_send(struct kith *k);
 int bus_receive(struct kith *k);
 int bus_queue_retry(struct kith *k);
 int bus_grow(struct kith *k);
+int bus_export(struct kith *k);
 int bus_topics_join(struct kith *k);
 int bus_topics_pass(struct kith *k);  /* what the service BUS_TOPICS runs */
 int bus_shovel_serve(struct kith *k); /* what the service kith-bridge runs */
@@ -172,7 +178,7 @@ int bus_rule_do(struct kith *k);    /* what the service kith-do runs */
 int bus_rule_serve(struct kith *k); /* what the service kith-rules runs */
 
 /* What the service does, by so many connections, until the time is over; it goes on where it was with the next call.
- * False: a connection is lost. */
+ * False: a connection is lost or silent; what was on its way is forgotten, and the next call may bring others. */
 #define BUS_LINKS 3
 bool bus_move(struct nats *const *links, kith_time until_us);
 
@@ -180,10 +186,12 @@ bool bus_move(struct nats *const *links, kith_time until_us);
 struct bus_pull {
     uint64_t token; /* 0: there is none */
     size_t left;
+    kith_time late_us; /* by then it has ended, unless the server that had it is lost */
 };
-#define BUS_PULL_S 30 /* for the next message, on the server's side */
+#define BUS_PULL_S 10 /* for the next message, on the server's side */
 void bus_pull_ask(struct bus_pull *p, struct nats *n, const char *stream, size_t batch,
                   uint64_t token);
+bool bus_pull_is_out(const struct bus_pull *p);         /* false: it is time for another */
 bool bus_pull_ends(struct bus_pull *p, uint64_t token); /* whether this is its answer: it is over */
 bool bus_pull_counts(struct bus_pull *p); /* a message came; false: it was not asked for */
 

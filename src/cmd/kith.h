@@ -152,6 +152,7 @@ int kith_bridges(struct kith *k);
 int kith_bridge_new(struct kith *k);
 int kith_bridge_join(struct kith *k);
 int kith_bridge_export(struct kith *k);
+int kith_bridge_export_here(struct kith *k); /* without a look at the message bus */
 int kith_bridge_rm(struct kith *k);
 int kith_bridge_probe(struct kith *k); /* probe @NAME */
 int kith_standby(struct kith *k);

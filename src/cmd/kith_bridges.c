@@ -160,7 +160,7 @@ int kith_bridge_join(struct kith *k)
     return status;
 }
 
-int kith_bridge_export(struct kith *k)
+int kith_bridge_export_here(struct kith *k)
 {
     struct export_bridge request = {.name = bytes_str(kith_word(k, 0))};
 
@@ -180,6 +180,13 @@ int kith_bridge_export(struct kith *k)
                     &request.queues, &request.queues_n, &k->mem))
         return kith_usage(k, "these are too many, or too long");
     return ask_and_show(k, WIRE_EXPORT_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
+}
+
+int kith_bridge_export(struct kith *k)
+{
+    bool of_bus = args_has(&k->args, FLAG_STREAMS) || args_has(&k->args, FLAG_QUEUES);
+
+    return of_bus ? kith_bus(k) : kith_bridge_export_here(k);
 }
 
 int kith_bridge_rm(struct kith *k)

@@ -26,13 +26,19 @@ static void explain(struct buf *out, const char *what, const char *text)
     buf_printf(out, "%s\n", text);
 }
 
-static void flags(struct buf *out, flag_set which)
+/* `verb` NULL: those of all verbs. */
+static void flags(struct buf *out, flag_set which, const struct verb *verb)
 {
     for (int i = 0; i < FLAG_COUNT; i++) {
         struct buf name = {0};
 
         if (!(which & FLAG_BIT(i)))
             continue;
+        if (i == FLAG_ACK && verb &&
+            strcmp(verb->name, "receive") == 0) { /* there it stands alone */
+            explain(out, "--ack", "take each message out of the queue once it is printed");
+            continue;
+        }
         args_flag_text(&name, (enum flag_id)i);
         explain(out, buf_cstr(&name), args_flags[i].help);
         buf_deinit(&name);
@@ -67,7 +73,7 @@ void help_program(struct buf *out)
     for (size_t g = 0; g < verb_groups_n; g++)
         list_group(out, &verb_groups[g]);
     buf_str(out, "\nWith every verb:\n");
-    flags(out, FLAGS_EVERYWHERE);
+    flags(out, FLAGS_EVERYWHERE, /* verb= */ NULL);
     buf_str(
         out,
         "\nExit status: 0 done, 1 failed, 2 not understood. `kith VERB -h` tells more of a verb.\n");
@@ -80,10 +86,10 @@ void help_verb(struct buf *out, const struct verb *verb)
     if (verb->help)
         buf_printf(out, "\n%s", verb->help);
     buf_str(out, "\n");
-    flags(out, verb->flags);
+    flags(out, verb->flags, verb);
     if (verb->flags)
         buf_str(out, "\nWith every verb:\n");
-    flags(out, FLAGS_EVERYWHERE);
+    flags(out, FLAGS_EVERYWHERE, /* verb= */ NULL);
 }
 
 static bool begins_with(const struct verb *verb, const char *word)

@@ -29,7 +29,7 @@ static const struct verb verbs[] = {
      kith_bus},
     {"receive", "QUEUE|STREAM", 1, 1, F(ACK) | F(MESSAGES) | F(FOLLOW),
      "print the messages that a queue or stream has",
-     "Nothing is taken unless --ack says so (alone, without a value): then each message of a queue goes to one receiver, and is\n"
+     "Nothing is taken unless --ack says so: then each message of a queue goes to one receiver, and is\n"
      "gone once it is printed. Ends when there are no more; with --count once so many came, with --follow never, also when a\n"
      "server is lost, and with --timeout then. -o wide shows when and where it was sent, -o json all, an object a line.\n",
      kith_bus},

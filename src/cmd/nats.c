@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #define SERVER_US (5 * KITH_SEC) /* for one of several to answer */
+#define SILENT_S  8              /* after which its host is gone */
 #define READ_SIZE 65536u
 #define WAIT_MAX  4 /* connections at once */
 
@@ -76,7 +77,9 @@ static int outcome(struct nats *n, ssize_t result, short events, kith_time until
         return 0;
     if (result == 0 || result == GNUTLS_E_PREMATURE_TERMINATION)
         return lost(n, "the server has closed the connection", "");
-    return lost(n, "", n->tls ? gnutls_strerror((int)result) : strerror(errno));
+    bool of_tls = n->tls && result != GNUTLS_E_PULL_ERROR && result != GNUTLS_E_PUSH_ERROR;
+
+    return lost(n, "", of_tls ? gnutls_strerror((int)result) : strerror(errno));
 }
 
 /* What could not go out stays, so that it goes on where it was. */
@@ -344,7 +347,7 @@ static int connect_to(struct nats *n, const char *host, const char *port, kith_t
         return lost(n, "it does not answer in time", "");
     if (getsockopt(n->fd, SOL_SOCKET, SO_ERROR, &failed, &size) || failed)
         return lost(n, "", strerror(failed));
-    nats_socket_prepare(n->fd);
+    nats_socket_prepare(n->fd, SILENT_S);
     return 0;
 }
 
@@ -380,11 +383,10 @@ static int read_info(struct nats *n, struct buf *nonce, struct bytes text)
     json_t *info = json_loadb((const char *)text.data, text.len, 0, NULL);
     const char *drawn = json_string_value(json_object_get(info, "nonce"));
     json_int_t most = json_integer_value(json_object_get(info, "max_payload"));
-
-    buf_str(nonce, drawn ? drawn : "");
     const char *version = json_string_value(json_object_get(info, "version"));
     unsigned major = 0, minor = 0;
 
+    buf_str(nonce, drawn ? drawn : "");
     sscanf(version ? version : "", "%u.%u", &major, &minor);
     n->server = (struct nats_server){.clustered = json_object_get(info, "cluster") != NULL,
                                      .version = major * 1000 + minor,

@@ -28,9 +28,9 @@ bool nats_socket_address(struct bytes server, char *host, size_t size, const cha
     return true;
 }
 
-void nats_socket_prepare(int fd)
+void nats_socket_prepare(int fd, int silent_s)
 {
-    const int on = 1, idle_s = 2, silent_ms = 8000;
+    const int on = 1, idle_s = (silent_s + 3) / 4, silent_ms = silent_s * 1000;
 
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));

@@ -7,7 +7,7 @@
 bool nats_socket_address(struct bytes server, char *host, size_t size, const char **port);
 
 /* Nothing waits to be sent. And since a host that is gone closes nothing, the kernel asks it whenever the connection is
- * idle, and gives it up after 8 s. */
-void nats_socket_prepare(int fd);
+ * idle, and gives it up when it has been silent for so long. */
+void nats_socket_prepare(int fd, int silent_s);
 
 #endif

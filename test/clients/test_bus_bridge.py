@@ -129,7 +129,9 @@ def nothing_crosses_by_itself(lab):
 
 def what_is_exported_crosses(lab):
     """what is exported crosses, with subjects and priorities, up to the largest message"""
-    lab.eu.say(*EXPORTS)
+    warned = lab.eu.run("bridge", "export", "us", "--streams", "ORD*,ODRERS", "--queues", "ORDERS").stderr
+    expect("warnings", ("no stream ODRERS" in warned, "ORDERS is a stream, not a queue" in warned, "ORD*" in warned), (True, True, False))
+    expect("no warning", "warning" in lab.eu.run(*EXPORTS).stderr, False)
     lab.us.until("ORDERS@eu", 3)
     wait("the queues", lambda: set(lab.us.has()) == {"ORDERS@eu", "mail@eu", "small@eu", "ranked@eu"}, PATIENT_S, 0.5)
     first = json.loads(lab.us.say("-o", "json", "receive", "ORDERS@eu", "--count", "1"))
@@ -250,6 +252,10 @@ def a_rule_works_backwards(lab):
     lab.us.refuses("is closed", "send", "small@eu", "more")
     expect("what waits", lab.us.lines("small@eu"), ["held"])
     expect("held back", "ORDERS (home)" in lab.eu.say("-o", "json", "bridge", "us"), True)
+    lab.us.say("residency", "-", given="residency: ours\nmatch: {queues: [ranked@eu, ranked@asia]}\nstay: [US]\n")
+    shown = lab.us.say("-o", "json", "bridge", "eu")
+    expect("held back on the way there", ("ranked@eu (ours)" in shown, shown.count("(ours)")), (True, 1))
+    lab.us.say("residency", "-", given="")
     lab.eu.say("residency", "-", given="")
     lab.us.until("ORDERS@eu", len(lab.orders))
     expect("nothing was lost", lab.eu.lines("small", "--ack", "--count", "6"), numbered("first", 5) + ["held"])

@@ -49,6 +49,7 @@ def mistakes():
 
 
 def help_texts():
+    expect("--ack of receive stands alone", 0, "--ack   ", kith("help", "receive"))
     status, text, _ = kith("--help")
     expect("--help", 0, "Exit status", (status, text, ""))
     expect("--version", 0, "kith ", kith("--version"))

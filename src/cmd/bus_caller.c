@@ -1,0 +1,166 @@
+#include "cmd/bus_caller.h"
+
+#include "cmd/kith_ask.h"
+#include "control/catalog/bus.h" /* BUS_ALIVE */
+#include "spec/encoding.h"
+#include "store/file.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define INPUT_MAX (8u << 20)
+#define NOBODY    503
+#define SILENT_US                                                                                  \
+    (3 * KITH_SEC) /* who has said that it works on a call, and then nothing, is gone */
+#define SETTLE_US (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
+#define EARLY_US  (200 * KITH_MS)
+
+/* Whoever was called itself calls others in the time that it has left. */
+void caller_renew(struct caller *c)
+{
+    const char *deadline = getenv("KITH_DEADLINE");
+    int64_t left_ms = deadline ? strtoll(deadline, NULL, 10) - ask_wall_ms() : BUS_USUAL_MS;
+    int64_t most_ms = ask_timeout_ms(c->bus.k, BUS_USUAL_MS);
+
+    c->until_us = ask_now() + (left_ms < most_ms ? left_ms : most_ms) * KITH_MS;
+}
+
+static void hear_workers(struct caller *c)
+{
+    const char *name = nats_chunks(c->bus.nats);
+    char all[CALLER_ALIVE_SIZE + 1];
+
+    if (getenv("KITH_MESSAGES_NAME")) /* services may not */
+        return;
+    /* Below the inbox, as the last word of this name is. */
+    snprintf(c->alive, sizeof(c->alive), BUS_ALIVE "%.*s", (int)(strrchr(name, '.') + 1 - name),
+             name);
+    snprintf(all, sizeof(all), "%s*", c->alive);
+    nats_subscribe(c->bus.nats, all, "");
+}
+
+int caller_open(struct caller *c, struct kith *k)
+{
+    c->bus.k = k;
+    caller_renew(c);
+    int status = bus_open_roaming(&c->bus, k, /* turn= */ 0);
+
+    if (status)
+        return status;
+    if (!getenv("KITH_MESSAGES")) /* services cannot ask what there is */
+        bus_learn_functions(k, NULL, &c->book);
+    hear_workers(c);
+    return KITH_DONE;
+}
+
+int caller_move(struct caller *c)
+{
+    c->bus.until_us = c->until_us;
+    int status = bus_open_again(&c->bus);
+
+    if (status == KITH_DONE)
+        hear_workers(c);
+    c->settled_us = ask_now() + SETTLE_US;
+    return status;
+}
+
+void caller_close(struct caller *c)
+{
+    bus_close(&c->bus);
+    function_book_deinit(&c->book);
+    buf_deinit(&c->headers);
+}
+
+void caller_post(struct caller *c, const char *function, const char *text, uint64_t token)
+{
+    kith_time left_us = c->until_us - ask_now();
+
+    buf_reset(&c->headers);
+    /* Headers take servers longer than a small payload: the usual time goes without saying. */
+    if (left_us > BUS_USUAL_MS * KITH_MS || left_us < (BUS_USUAL_MS - 1000) * KITH_MS)
+        buf_printf(&c->headers, BUS_TIMEOUT ": %lld\r\n",
+                   (long long)(left_us > 0 ? left_us / KITH_MS : 0));
+    nats_post(c->bus.nats,
+              (struct nats_message){.subject = bytes_str(function),
+                                    .headers = buf_bytes(&c->headers),
+                                    .payload = bytes_str(text)},
+              token);
+}
+
+bool caller_is_alive(const struct caller *c, const struct nats_frame *f, uint64_t *token)
+{
+    struct bytes before = bytes_str(c->alive);
+
+    return before.len && bytes_starts(f->subject, before) &&
+           nats_number_read(token,
+                            bytes_of(f->subject.data + before.len, f->subject.len - before.len));
+}
+
+bool caller_may_repeat(const struct caller *c, const char *function)
+{
+    const struct known_function *known = function_book_find(&c->book, bytes_str(function));
+
+    return known && (known->spec.pure || known->spec.idempotent);
+}
+
+/* Of a call that has just been sent, at first with a zeroed watch. Nobody may take it up, since servers hand requests
+ * to a host that has fallen silent, too; or who does never says so, and is slow: hence ever more patience. */
+void caller_watch_sent(struct caller_watch *w, const struct caller *c, const char *function)
+{
+    w->patience_us = w->patience_us ? 2 * w->patience_us : SILENT_US;
+    w->lost_us = caller_may_repeat(c, function) ? ask_now() + w->patience_us : KITH_NEVER;
+}
+
+void caller_watch_heard(struct caller_watch *w, kith_time now_us)
+{
+    *w = (struct caller_watch){.lost_us = now_us + SILENT_US};
+}
+
+void caller_watch_early(struct caller_watch *w)
+{
+    *w = (struct caller_watch){.lost_us = ask_now() + EARLY_US};
+}
+
+bool caller_is_early(const struct caller *c, const char *function, const struct nats_frame *f)
+{
+    return nats_frame_status(f) == NOBODY && ask_now() < c->settled_us &&
+           caller_may_repeat(c, function);
+}
+
+bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
+                       struct buf *why)
+{
+    struct bytes says = nats_frame_header(nats_frame_lines(f->headers), "Nats-Service-Error");
+    const struct known_function *known = function_book_find(&c->book, bytes_str(function));
+
+    if (nats_frame_status(f) == NOBODY && known)
+        buf_printf(why, "nobody answers it now: `kith service %s` may say why",
+                   (const char *)known->service.data);
+    else if (nats_frame_status(f))
+        buf_str(why, "nobody answers it: `kith functions` lists what there is");
+    else if (says.len)
+        buf_append(why, says.data, says.len);
+    return why->len > 0;
+}
+
+json_t *caller_parse(struct kith *k, const char *text, size_t len)
+{
+    json_error_t error;
+    json_t *ret = json_loadb(text, len, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
+
+    if (!ret)
+        kith_usage(k, "that is no JSON: %s, in column %d; in a shell write '{\"a\": 1}'",
+                   error.text, error.column);
+    return ret;
+}
+
+int caller_read_input(struct buf *ret, const char *path)
+{
+    int r = file_read(ret, strcmp(path, "-") == 0 ? "/dev/stdin" : path, INPUT_MAX);
+
+    if (r == FILE_TOO_LONG)
+        return kith_failed("%s is longer than 8 MiB", path);
+    encoding_make_plain(ret);
+    return r ? kith_failed("cannot read %s", path) : KITH_DONE;
+}
