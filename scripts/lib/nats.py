@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import base64
 import binascii
+import functools
 import json
 import os
 import socket
@@ -36,6 +37,7 @@ def _signed(seed: str, nonce: str) -> str:
     return base64.urlsafe_b64encode(found).decode().rstrip("=")
 
 
+@functools.cache
 def _user(seed: str) -> str:
     """The public half, as NATS writes it."""
     key = bytes([20 << 3]) + _openssl(seed, "pkey", "-inform", "DER", "-pubout", "-outform", "DER")[-32:]

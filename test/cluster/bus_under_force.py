@@ -3,8 +3,11 @@
 
 Each host's data lie on an ext4 of its own, in an image file. A copy of that file has what reached the disk, and nothing that the
 file system still had in memory: that is the disk after a power cut.
+
+Names of steps as arguments run these alone, on a bus that begins with three servers.
 """
 import contextlib
+import glob
 import json
 import os
 import random
@@ -15,7 +18,6 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from bus_nurse import Nurse  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from nats import Nats, Refused  # noqa: E402
@@ -23,8 +25,15 @@ from nats import Nats, Refused  # noqa: E402
 NET = "127.2.72"
 KILLS = int(os.environ.get("KITH_KILLS", "30"))
 DISK_MIB = 400
+PAST = 3000  # messages, of which a pipe holds few
 EVERY_S = 0.02
-AGAIN_S = 0.5  # without an answer for so long a message is sent again
+AGAIN_S = 0.5  # without an answer for so long another server is tried
+SLOW = """
+service: slow
+count: 2
+run: {function: [sh, -c, 'sleep 2; cat']}
+functions: {slow.echo: {pure: true}}
+"""
 
 
 def run(*words):
@@ -57,49 +66,73 @@ def disks(cluster):
             subprocess.run(["umount", "--lazy", peer.data], capture_output=True, check=False)
 
 
-def connect(cluster, timeout=AGAIN_S):
+def connect(cluster, timeout=AGAIN_S, peers=None):
     """To any server that answers."""
     def read(name):
         with open(os.path.join(cluster.folder, name), encoding="utf-8") as f:
             return f.read().strip()
 
-    for peer in random.sample(cluster.peers, len(cluster.peers)):
+    for peer in peers or random.sample(cluster.peers, len(cluster.peers)):
         with contextlib.suppress(Refused, OSError):
             return Nats(peer.addr + ":4222", read("messages.nk"), read("messages-ca.pem"), timeout=timeout)
     raise Refused("no server answers")
 
 
 class Client(threading.Thread):
-    """Does step() again and again, by another connection whenever one fails."""
+    """Does step() again and again, by another connection whenever one fails.
+
+    Those are made beforehand: this client needs a process of openssl for each, which would be most of a short pause.
+    """
 
     def __init__(self, cluster):
         super().__init__(daemon=True)
         self.cluster = cluster
-        self.over = threading.Event()
+        self.spares = {}
+        threading.Thread(target=self.connect_all, daemon=True).start()
         self.start()
 
+    def connect_all(self):
+        while True:
+            for peer in self.cluster.running():
+                with contextlib.suppress(Failed, OSError):
+                    if peer.addr not in self.spares:
+                        self.spares[peer.addr] = connect(self.cluster, peers=[peer])
+            time.sleep(5 * EVERY_S)
+
     def run(self):
-        while not self.over.wait(EVERY_S):
-            with contextlib.suppress(Refused, OSError), connect(self.cluster) as nats:
-                while not self.over.wait(EVERY_S):
-                    self.step(nats)
+        while True:
+            for addr, nats in list(self.spares.items()):
+                with contextlib.suppress(Refused, OSError), nats:
+                    while True:
+                        self.step(nats)
+                        time.sleep(EVERY_S)
+                del self.spares[addr]
+            if not self.spares:
+                time.sleep(EVERY_S)
 
 
 class Publisher(Client):
     """Sends 0, 1, 2, ..., each until it is acknowledged."""
 
-    def __init__(self, cluster, subject):
+    def __init__(self, cluster, subject, patience_s):
         self.subject = subject
+        self.patience_s = patience_s
         self.acknowledged = []  # when each was
         super().__init__(cluster)
 
     def step(self, nats):
         number = len(self.acknowledged)
         reply = "%s.%d" % (nats.inbox, number)
-        nats.publish_once(self.subject, b"%d" % number, reply, str(number))
-        answer = nats.next()
-        if answer.subject == reply and answer.payload and "error" not in json.loads(answer.payload):
-            self.acknowledged.append(time.monotonic())
+        until = time.monotonic() + AGAIN_S
+        nats.socket.settimeout(self.patience_s)
+        while time.monotonic() < until:
+            nats.publish_once(self.subject, b"%d" % number, reply, str(number))
+            with contextlib.suppress(TimeoutError):
+                while (answer := nats.next()).subject != reply or not answer.payload or "error" in json.loads(answer.payload):
+                    pass
+                self.acknowledged.append(time.monotonic())
+                return
+        raise Refused("no acknowledgement")
 
     def goes_on(self):
         before = len(self.acknowledged)
@@ -112,7 +145,8 @@ class Publisher(Client):
         yield
         self.goes_on()
         times = self.acknowledged[first:]
-        print("%s: at most %.2f s without an acknowledgement" % (what, max(b - a for a, b in zip(times, times[1:]))), flush=True)
+        gaps = sorted(b - a for a, b in zip(times, times[1:]))
+        print("%s: at most %.2f s without an acknowledgement, usually %.2f s" % (what, gaps[-1], gaps[len(gaps) // 2]), flush=True)
 
 
 class Idler(Client):
@@ -126,6 +160,18 @@ class Idler(Client):
 
 def kith(cluster, *words, timeout=90):
     return cluster.running()[0].kith(*words, timeout=timeout)
+
+
+def begun(cluster, *words):
+    return subprocess.Popen([cluster.program("kith"), "-a", cluster.running()[0].socket, *words], stdout=subprocess.PIPE, text=True,
+                            env={**os.environ, "KITH_DIR": cluster.operator})
+
+
+def written(cluster, name, text):
+    path = os.path.join(cluster.folder, name)
+    with open(path, "w", encoding="utf-8") as f:
+        f.write(text)
+    return path
 
 
 def instances(cluster, service):
@@ -164,18 +210,18 @@ def nothing_is_lost(cluster):
     print("%d messages and %d dead letters, each once" % (sent, rotten), flush=True)
 
 
-def begin(cluster):
-    first = cluster.peers[0].start("--messages")
+def begin(cluster, hosts):
+    first, *_ = [peer.start("--messages") for peer in cluster.peers[:hosts]]
     wait("the service", lambda: any(s["name"] == "kith-nats" for s in first.ask("services")), 60)
     program = fetched(["nats-server"], "usr/sbin/nats-server")
-    path = os.path.join(cluster.folder, "bus.yaml")
-    with open(path, "w", encoding="utf-8") as f:
-        f.write(first.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % program))
+    path = written(cluster, "bus.yaml", first.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % program))
     kith(cluster, "apply", path, "--wait", "--timeout", "60s")
     kith(cluster, "messages", cluster.folder)
     kith(cluster, "stream", "new", "LOAD", "load")
     kith(cluster, "queue", "new", "rotten", "--deadline", "1s", "--tries", "1")
-    cluster.load, cluster.rotten, cluster.idler = Publisher(cluster, "load"), Publisher(cluster, "rotten"), Idler(cluster)
+    cluster.load = Publisher(cluster, "load", EVERY_S)  # its pauses are measured, and are to be those of the bus
+    cluster.rotten = Publisher(cluster, "rotten", AGAIN_S)  # queues of 2.9.10 bear few repetitions: docs/message-bus.md
+    cluster.idler = Idler(cluster)
 
 
 def one_becomes_three(cluster):
@@ -183,8 +229,12 @@ def one_becomes_three(cluster):
     for peer in cluster.peers[1:3]:
         peer.start("--messages")
     cluster.wait_alive(60)
-    with cluster.load.watched("growing"):
-        kith(cluster, "messages", "grow", os.path.join(cluster.folder, "copy"), timeout=180)
+    told = set()
+    with cluster.load.watched("growing"), begun(cluster, "messages", "grow", os.path.join(cluster.folder, "copy")) as grow:
+        while grow.poll() is None:
+            told.add(cluster.kith("send", "load", "1000000000", addr=cluster.peers[1].socket, check=False).stderr)
+        expect("its status", grow.returncode, 0)
+    expect("senders that are told to make a stream", [text for text in told if " new " in text], [])
     whole_again(cluster)
     nothing_is_lost(cluster)
 
@@ -222,6 +272,57 @@ def processes_are_killed(cluster):
                 os.kill(victim, signal.SIGKILL)
             wait("its end is known", lambda: victim not in [i["pid"] for i in instances(cluster, service)], 30, 0.2)
             whole_again(cluster)
+    nothing_is_lost(cluster)
+
+
+def is_connected(pid, addr):
+    sockets = subprocess.run(["ss", "-Htnp", "dst", addr + ":4222"], capture_output=True, text=True, check=True).stdout
+    return "pid=%d," % pid in sockets
+
+
+def server_of(cluster, pid):
+    return wait("its server", lambda: [i["pid"] for i in instances(cluster, "kith-nats") if is_connected(pid, i["addr"])], 60, 0.1)[0]
+
+
+def clients_change_their_server(cluster):
+    """Kith's own clients go on with another server when theirs is killed, or hangs."""
+    kith(cluster, "stream", "new", "PAST", "past")
+    kith(cluster, "stream", "new", "COPY", "copy")
+    with connect(cluster, 60) as nats:
+        for first in range(0, PAST, 100):
+            for n in range(first, first + 100):
+                nats.publish("past", b'{"n": %d, "text": "%s"}' % (n, b"x" * 100), nats.inbox + ".kept")
+            expect("kept", all(b'"seq"' in nats.next().payload for _ in range(100)), True)
+    kith(cluster, "apply", written(cluster, "slow.yaml", SLOW), "--wait")
+    wait("the function", lambda: kith(cluster, "call", "slow.echo", "1"), 60)
+    rule = written(cluster, "past.yaml", "rule: past\nfrom: past\nto: copy\n")
+    kith(cluster, "rule", "apply", rule)
+    graph = written(cluster, "graph.json", '{"calls": [{"id": "a", "call": "slow.echo", "with": 3}]}')
+    helpers = [wait(name, lambda name=name: instances(cluster, name), 60)[0]["pid"] for name in ("kith-bus", "kith-rules")]
+    for words, says in ((["call", "slow.echo", "2"], "2\n"), (["call", "many", graph], '"a": 3')):
+        with begun(cluster, *words, "--timeout", "90s") as caller:
+            os.kill(server_of(cluster, caller.pid), signal.SIGKILL)
+            expect("the result of a pure call", says in caller.communicate(timeout=120)[0], True)
+        whole_again(cluster)
+    with begun(cluster, "rule", "test", rule) as trial:
+        first = trial.stdout.readline()  # it waits until more is read
+        os.kill(server_of(cluster, trial.pid), signal.SIGKILL)
+        found = [json.loads(line.split(" ", 1)[1])["n"] for line in [first, *trial.stdout]]
+        expect("all of the past, once", found == list(range(PAST)), True)
+    for count, pid in enumerate(helpers, 1):
+        whole_again(cluster)
+        hangs = server_of(cluster, pid)
+        os.kill(hangs, signal.SIGSTOP)
+        try:
+            words = ["send", "past", '{"n": 0}', "--id", str(count), "--after", "1s"]
+            wait("a message", lambda words=words: kith(cluster, *words) or True, 120)
+            wait("its result", lambda count=count: json.loads(kith(cluster, "-o", "json", "stream", "COPY"))["messages"] == count, 120, 1)
+        finally:
+            os.kill(hangs, signal.SIGCONT)
+    expect("the same processes", [instances(cluster, name)[0]["pid"] for name in ("kith-bus", "kith-rules")], helpers)
+    kith(cluster, "rule", "rm", "past")
+    kith(cluster, "rm", "slow")
+    whole_again(cluster)
     nothing_is_lost(cluster)
 
 
@@ -288,24 +389,55 @@ def a_client_never_reads(cluster):
 
 def the_disks_are_full(cluster):
     """Publishers get no acknowledgement while no disk has room, and afterwards nothing is missing that had one."""
+    own = {}
+
+    def one_more():  # it goes to the server that has promised least room
+        name = "OWN" + os.urandom(4).hex()
+        with connect(cluster, 30) as nats:
+            own[nats.stream("STREAM.CREATE." + name, name=name, max_bytes=1 << 28)["cluster"]["leader"]] = name
+        return len(own) == 3
+
+    wait("a stream on each server alone, so that none is spared", one_more, 60, 1)
+    lists = [path for peer in cluster.running() for path in glob.glob(peer.data + "/**/_meta_/peers.idx", recursive=True)]
+    expect("servers with a list of streams", len(lists), 3)
     fillers = [os.path.join(peer.data, "filler") for peer in cluster.running()]
     for filler in fillers:
         subprocess.run(["dd", "if=/dev/zero", "of=" + filler, "bs=4k", "count=%d" % (256 * DISK_MIB)], capture_output=True, check=False)
-    wait("servers that are unhealthy", lambda: len(instances(cluster, "kith-nats")) < 2, 120, 0.5)
+
+    def all_give_up():
+        with contextlib.suppress(Refused, OSError), connect(cluster) as nats:
+            for name in own.values():
+                nats.publish(name, b"x" * 100000)
+            nats.flush()
+        return not any(map(os.path.exists, lists))
+
+    wait("all servers give up", all_give_up, 120, 0.5)
     told = cluster.kith("send", "load", "1000000000", "--timeout", "5s", addr=cluster.running()[0].socket, check=False)
-    expect("kith send fails", told.returncode, 1)
     print("with full disks: " + told.stderr.strip(), flush=True)
+    expect("kith send fails, and does not say that the stream is missing", (told.returncode, " new " in told.stderr), (1, False))
+    wait("they wait for room", lambda: not instances(cluster, "kith-nats"), 120, 0.5)
+    print(kith(cluster, "logs", "kith-nats", "-n", "3"), flush=True)
     for filler in fillers:
         os.remove(filler)
+    began = time.monotonic()
+    cluster.load.goes_on()
+    print("acknowledgements %.0f s after room was made" % (time.monotonic() - began), flush=True)
     whole_again(cluster)
     nothing_is_lost(cluster)
 
 
+STEPS = (one_becomes_three, daemons_are_upgraded, servers_are_restarted, processes_are_killed, clients_change_their_server,
+         advisories_are_lost, the_power_fails, a_host_is_replaced, a_client_never_reads, the_disks_are_full)
+
+
 def main():
-    with Cluster(4, net=NET) as cluster, disks(cluster), Nurse(cluster):
-        begin(cluster)
-        return story(*on(cluster, one_becomes_three, daemons_are_upgraded, servers_are_restarted, processes_are_killed, advisories_are_lost,
-                         the_power_fails, a_host_is_replaced, a_client_never_reads, the_disks_are_full))
+    named = {step.__name__: step for step in STEPS}
+    if not set(sys.argv[1:]) <= set(named):
+        sys.exit("the steps are: " + " ".join(named))
+    steps = [named[name] for name in sys.argv[1:]] or STEPS
+    with Cluster(4, net=NET) as cluster, disks(cluster):
+        begin(cluster, 1 if one_becomes_three in steps else 3)
+        return story(*on(cluster, *steps))
 
 
 if __name__ == "__main__":

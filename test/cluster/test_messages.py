@@ -6,15 +6,17 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from bus_nurse import Nurse  # noqa: E402
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from nats import Nats, Refused  # noqa: E402
 
 NET = "127.2.71"
+WRITING = threading.Lock()  # the files of the key
 
 USERS = """
 service: shop
@@ -56,9 +58,10 @@ def apply(cluster, text, *flags):
 
 def bus(cluster):
     """Servers, key and authority, as `kith messages FOLDER` gives them to people."""
-    said = cluster.peers[0].kith("messages", cluster.folder, "--force")
-    servers = said.split("--server ")[1].split()[0].split(",")
-    return servers, read(cluster, "messages.nk"), read(cluster, "messages-ca.pem")
+    with WRITING:
+        said = cluster.peers[0].kith("messages", cluster.folder, "--force")
+        servers = said.split("--server ")[1].split()[0].split(",")
+        return servers, read(cluster, "messages.nk"), read(cluster, "messages-ca.pem")
 
 
 def read(cluster, name):
@@ -104,7 +107,11 @@ def services_have_rights(cluster):
     """A service may do what its file says, and nothing else; its key comes with its files."""
     servers, seed, authority = bus(cluster)
     wait("a leader", lambda: created(servers[0], seed, authority), 60)
-    apply(cluster, USERS, "--wait", "--timeout", "60s")
+    taken = os.path.join(cluster.folder, "taken")
+    os.chmod(cluster.folder, 0o711)  # services have users of their own
+    with open(taken, "w", encoding="utf-8"):
+        os.chmod(taken, 0o666)
+    apply(cluster, USERS + "---" + ODD.replace("FILE", taken))
     wait("its key is known", lambda: connects(servers[0], file_of(cluster, "shop", "key.nk"), authority, "shop"), 30)
     wait("the other's, too", lambda: connects(servers[0], file_of(cluster, "till", "key.nk"), authority, "till"), 30)
     expect("the authority", file_of(cluster, "shop", "ca.pem"), authority)
@@ -226,6 +233,8 @@ def people_use_a_queue(cluster):
     wait("its queue has it no more", lambda: kith("receive", "mail") == "", 30)
     dead = json.loads(kith("receive", "DEAD", "-o", "json"))
     expect("why", (dead["subject"], dead["headers"]["Dead-Reason"]), ("dead.mail.workers.mail", "not acknowledged in 1 tries"))
+    refused = cluster.kith("queue", "retry", "meil", addr=cluster.peers[0].socket, check=False)
+    expect("a mistyped name", (refused.returncode, "there is no queue meil" in refused.stderr), (1, True))
     kith("queue", "retry", "mail")
     expect("it is back", kith("receive", "mail", "--ack", "--count", "1", "--timeout", "30s", timeout=60), "second\n")
     expect("a stream is read", "1 tea" in kith("receive", "ORDERS"), True)
@@ -386,17 +395,13 @@ def calling(cluster, *words):
 def functions_are_called(cluster):
     """Of programs, and of any client of NATS. What goes wrong is said at once, and holds up nothing else."""
     taken = os.path.join(cluster.folder, "taken")
-    os.chmod(cluster.folder, 0o711)  # services have users of their own
-    with open(taken, "w", encoding="utf-8"):
-        os.chmod(taken, 0o666)
-    apply(cluster, ODD.replace("FILE", taken))
     wait("an answer", lambda: call(cluster, "odd.echo", "7") == "7", 30)
     expect("it failed", call(cluster, "odd.fail"), "kith: odd.fail: no tea")
     expect("it is wrong", call(cluster, "odd.echo", "true"), 'kith: odd.echo: true does not fit "type": "integer"')
     path = os.path.join(cluster.folder, "calls.json")
     with open(path, "w", encoding="utf-8") as f:
         json.dump(CALLS, f)
-    expect("several", json.loads(call(cluster, "many", path, timeout="2s")), {
+    expect("several", json.loads(call(cluster, "many", path, timeout="6s")), {
         "results": {"two": 1}, "failed": {"slow": "no answer in time", "bad": "no tea"}, "skipped": {"after": "bad failed"}})
     servers, seed, authority = bus(cluster)
     with Nats(servers[-1], seed, authority) as worker:
@@ -414,7 +419,6 @@ def functions_are_called(cluster):
     cluster.peers[0].kith("stop", "odd")
     wait("nobody is there", lambda: "nobody answers it now" in call(cluster, "odd.echo", "7", timeout="2s"), 30)
     wait("an answer to a second request", lambda: second_request_is_answered(cluster, servers[0], seed, authority), 90)
-    cluster.peers[0].kith("rm", "odd")
 
 
 def second_request_is_answered(cluster, server, seed, authority):
@@ -471,6 +475,23 @@ def a_host_dies(cluster):
     wait("it knows the others", lambda: [m["state"] for m in victim.ask("members")] == ["alive"] * 3, 30)
 
 
+def all_hear_the_one_that_is_back(cluster):
+    """Servers that have read new keys still pass on what one answers that has started since."""
+    servers, seed, authority = bus(cluster)
+    back = next("kith-nats-%s" % i["slot"] for i in cluster.peers[0].ask("instances", "kith-nats") if i["addr"] == cluster.peers[2].addr)
+
+    def leads(server, resign):
+        with contextlib.suppress(OSError), Nats(server, seed, authority, timeout=3) as client:
+            leader = client.stream("STREAM.INFO.ORDERS")["cluster"].get("leader")
+            if leader and leader != back and resign:
+                client.stream("STREAM.LEADER.STEPDOWN.ORDERS")
+            return leader == back
+        return False
+
+    for server in sorted(servers, key=lambda s: cluster.peers[2].addr not in s):
+        wait("its answer by " + server, lambda server=server: leads(server, cluster.peers[2].addr in server), 60, 0.2)
+
+
 def acknowledged(server, seed, authority, payload):
     try:
         with Nats(server, seed, authority, timeout=5) as client:
@@ -487,16 +508,26 @@ def kept(server, seed, authority):
         return 0
 
 
+def side_by_side(cluster):
+    """Priorities and delays, many dead letters, and calls: none of them brings a new key, and each mostly waits."""
+    with ThreadPoolExecutor() as pool:
+        begun = [pool.submit(step, cluster) for step in (some_come_first_and_some_later, letters_die, functions_are_called)]
+        for step in begun:
+            step.result()
+
+
+def letters_die(cluster):
+    many_die_at_once(cluster)
+    letters_of_any_stream_die(cluster)
+
+
 def main():
     fetched(["nats-server"], "usr/sbin/nats-server")
     with Cluster(3, net=NET) as cluster:
         cluster.start("--messages")
         cluster.wait_alive(60)
-        steps = (it_starts_by_itself, services_have_rights, topics_and_subjects_are_one, people_use_a_queue,
-                 some_come_first_and_some_later, rules_follow_streams, many_die_at_once, letters_of_any_stream_die,
-                 functions_are_called, a_host_dies)
-        with Nurse(cluster):
-            result = story(*on(cluster, *steps))
+        result = story(*on(cluster, it_starts_by_itself, services_have_rights, topics_and_subjects_are_one, people_use_a_queue,
+                           rules_follow_streams, side_by_side, a_host_dies, all_hear_the_one_that_is_back))
         cluster.peers[0].kith("stop", "--all", timeout=90)
         return result
 
