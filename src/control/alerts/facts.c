@@ -6,6 +6,7 @@
 #include "control/catalog/realm_rows.h"
 #include "control/endpoints/mesh_trials.h"
 #include "control/placement/place.h"
+#include "control/placement/runs.h"
 #include "state/state.h"
 
 #include <string.h>
@@ -120,8 +121,10 @@ static bool has_failed(const struct catalog *c, const struct service *s)
 
 static void tell_job(struct gathering *g, const struct catalog *c, const struct service *s)
 {
+    struct ulid holder;
+
     tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/failed", BYTES_ARG(s->row.name)),
-         has_failed(c, s) ? ONE : 0, FIGURE_UNIT_COUNT);
+         has_failed(c, s) || runs_wait_for_data(c, s, &holder) ? ONE : 0, FIGURE_UNIT_COUNT);
 }
 
 static void tell_trial(struct gathering *g, const struct catalog *c, const struct state *state,

@@ -3,9 +3,9 @@
 #include "control/bus/bus_service.h"
 #include "control/catalog/alike.h"
 #include "control/catalog/bus.h"
+#include "control/catalog/tags.h"
 #include "control/commands/command.h"
 #include "control/control_internal.h"
-#include "control/placement/tags.h"
 
 #define AUTHOR       "messages"
 #define BRIDGE_AGAIN (3 * KITH_SEC)

@@ -86,7 +86,11 @@ void lost_member(struct lost *l, const struct members *members, const struct uli
         l->hosts[k].fresh = true;
         look_at_all(l, members); /* the other one may have come before this was missed */
     } else if (!missed && k < l->hosts_n) {
+        const struct member *m = members_get(members, node);
+
         l->hosts[k] = l->hosts[--l->hosts_n];
+        if (m && m->state == MEMBER_STATE_ALIVE)
+            l->found_us = now_us;
     }
     look_at_successor(l, members, members_get(members, node));
 }
@@ -323,6 +327,10 @@ bool lost_is_half(struct lost *l, struct turn *t, const struct members *members,
     const struct lost_host *one = lost_find(l, host);
     size_t alive = members_alive(members), silent = 0;
 
+    if (one && l->found_us > one->lost_us && t->now_us < l->found_us + LOST_REUNION) {
+        *at_us = kith_time_min(*at_us, l->found_us + LOST_REUNION);
+        return false;
+    }
     for (size_t k = 0; k < l->hosts_n; k++) {
         const struct lost_host *h = &l->hosts[k];
         const struct member *m = members_get(members, &h->id);

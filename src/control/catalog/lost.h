@@ -18,6 +18,8 @@
 #define LOST_KNOCKS   4096u
 #define LOST_FRESH    (1 * KITH_SEC)
 #define LOST_BACK     (5 * KITH_SEC) /* so long what it had is doubted, unless it speaks of it */
+/* When a cut heals, hosts are seen again one after the other within so long. */
+#define LOST_REUNION (3 * KITH_SEC)
 /* A host counts for lost_is_half() when it was alive so long before the other one was lost. */
 #define LOST_WINDOW (10 * KITH_MIN)
 
@@ -68,6 +70,7 @@ struct lost { /* a zeroed one is valid and empty */
     size_t backs_n;
     struct lost_host *hosts;
     size_t hosts_n;
+    kith_time found_us; /* when one that was lost last was alive again; 0: never */
     struct knock_tree knocks;
     uint32_t knocks_n;
     uint64_t last; /* number given out */
@@ -108,7 +111,8 @@ bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *re
 void lost_time(struct lost *l, kith_time now_us); /* forgets what nobody wants */
 
 /* Whether those alive are at least half of those that were alive LOST_WINDOW before this host was lost, without those
- * that left and those whose host answers: so this peer's part of the cluster is no small one that was cut off. */
+ * that left and those whose host answers: so this peer's part of the cluster is no small one that was cut off.
+ * Never within LOST_REUNION after another one came back, which this one may be about to do, too. */
 bool lost_is_half(struct lost *l, struct turn *t, const struct members *members,
                   const struct ulid *host, kith_time *at_us);
 

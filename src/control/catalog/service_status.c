@@ -1,6 +1,7 @@
 #include "control/catalog/service_status.h"
 
 #include "control/catalog/lost.h"
+#include "control/catalog/tags.h"
 
 bool node_lives(const struct catalog *c, const struct ulid *node)
 {
@@ -198,8 +199,10 @@ uint32_t service_wanted(const struct catalog *c, const struct service *s)
         return 0;
     if (!service_every_host(s))
         return s->counted ? s->count.count : s->stated.count;
+    const struct service_spec *spec = service_spec(c, s);
+
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m))
-        alive += node_lives(c, &m->id);
+        alive += node_lives(c, &m->id) && tags_allow(m, spec);
     return alive;
 }
 
@@ -238,8 +241,7 @@ uint32_t service_running(const struct catalog *c, const struct service *s)
     return how_many(c, s, instance_runs);
 }
 
-/* What it is for is there when it has ended, not while it runs. */
-static bool works(const struct catalog *c, const struct service *s)
+bool service_works(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = service_has_spec(s) ? service_spec(c, s) : NULL;
 
@@ -250,7 +252,7 @@ bool service_can_be_lost(const struct catalog *c, const struct service *s)
 {
     bool sleeps = s->scaled && service_active(c, s) && !service_wanted(c, s);
 
-    return !s->job && !sleeps && !works(c, s) && !service_finished(s, /* well= */ true);
+    return !s->job && !sleeps && !service_works(c, s) && !service_finished(s, /* well= */ true);
 }
 
 bool service_succeeded(const struct service *s)
@@ -269,7 +271,7 @@ bool service_ready(const struct catalog *c, const struct service *s, kith_time n
     if (s->job)
         return service_succeeded(s);
     uint32_t serving =
-        service_finished(s, /* well= */ true) + (works(c, s) ? 0 : service_serving(c, s));
+        service_finished(s, /* well= */ true) + (service_works(c, s) ? 0 : service_serving(c, s));
     kith_time at_us = s->healthy_changed_us + SERVICE_SETTLE;
 
     if (!serving)

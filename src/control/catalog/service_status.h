@@ -76,4 +76,7 @@ bool service_needs(const struct catalog *c, const struct service *from, const st
 /* The version that was applied last, which its row says: the one that is to run, unless that is bad. */
 struct ulid service_applied(const struct service *s);
 
+/* What it is for is there when it has ended, not while it runs: a migration, say. */
+bool service_works(const struct catalog *c, const struct service *s);
+
 #endif

@@ -1,6 +1,7 @@
 #include "control/commands/altered.h"
 
 #include "base/mem.h"
+#include "control/commands/rename.h"
 #include "control/placement/hold.h"
 
 void altered_deinit(struct altered *a)
@@ -74,8 +75,12 @@ static void note_desired(struct altered *a, const struct catalog *c, const struc
     } else if (desired == DESIRED_REMOVED && spec->data == DATA_KIND_STATE) {
         a->lasting = "it removed a service with data, and its slots might not find them again";
     } else if (desired == DESIRED_REMOVED) {
-        struct service_spec kept = *spec;
+        /* Former names go with their services, which the same command may remove. */
+        struct service_spec kept = rename_reworded(c, spec, &a->mem);
+        struct wire_error err;
 
+        if (wire_check(&service_spec_struct, &kept, &err))
+            kept = *spec;
         kept.name = s->row.name;
         kept.count = s->counted ? s->count.count : spec->count;
         service_spec_encode(&whole, &kept);

@@ -1,5 +1,6 @@
 #include "control/commands/command.h"
 
+#include "control/catalog/edges.h"
 #include "control/catalog/references.h"
 #include "control/commands/again.h"
 #include "control/commands/desire.h"
@@ -99,16 +100,32 @@ static bool warn_of(struct draft *r, const struct service_spec *spec, const stru
     return true;
 }
 
+/* True: there was something to say. */
+static bool warn_of_held(struct draft *r, const struct service *s, struct edge_view e)
+{
+    if (!e.held)
+        return false;
+    buf_printf(&r->text, "; warning: that " BYTES_FMT " needs " BYTES_FMT " is held out: ",
+               BYTES_ARG(s->row.name), BYTES_ARG(e.name));
+    edges_tell_held(&r->text, &r->control->context.catalog, s, e.to);
+    return true;
+}
+
 static void warn_of_references(struct draft *r, const struct apply *request)
 {
+    const struct catalog *c = &r->control->context.catalog;
     uint32_t warnings = 0;
     struct reference ref;
 
     for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+        const struct service *s = catalog_named(c, spec->name);
         uint32_t at = 0;
 
-        while (warnings < WARNINGS_MAX && references_next(&request->specs[k], &at, &ref))
-            warnings += warn_of(r, &request->specs[k], &ref);
+        while (warnings < WARNINGS_MAX && references_next(spec, &at, &ref))
+            warnings += warn_of(r, spec, &ref);
+        for (uint32_t j = 0; s && warnings < WARNINGS_MAX && j < spec->needs_n; j++)
+            warnings += warn_of_held(r, s, edges_at(c, s, spec, j));
     }
 }
 

@@ -1,9 +1,11 @@
 #include "control/commands/desire.h"
 
+#include "control/catalog/mentions.h"
 #include "control/catalog/names.h"
 #include "control/commands/stay.h"
 #include "control/commands/vet.h"
 #include "control/control_internal.h"
+#include "control/placement/hold.h"
 #include "control/placement/removal.h"
 
 uint64_t desire_stamp(const struct draft *r, const struct service *s)
@@ -56,6 +58,43 @@ static uint32_t purge(struct draft *r, struct bytes name)
     return folders;
 }
 
+/* One that was created by the same name during a cut, and lost; NULL: none. Not one that was renamed to it: that has
+ * a past of its own. */
+static const struct service *twin_of(const struct catalog *c, struct bytes name)
+{
+    const struct mention *m = mentions_first(c, name);
+
+    while (m && !(bytes_equal(m->service->row.name, name) && service_is_alias(c, m->service) &&
+                  !names_next_former(c, &m->service->id, &(struct bytes){0})))
+        m = mentions_next(m);
+    return m ? m->service : NULL;
+}
+
+/* They would come to life once the name is free. */
+static void remove_twins(struct draft *r, struct bytes name)
+{
+    const struct catalog *c = &r->control->context.catalog;
+
+    for (const struct service *twin = twin_of(c, name), *next; twin; twin = next) {
+        desire_remove_now(r, twin);
+        next = twin_of(c, name);
+        if (next == twin) /* nothing can be deleted while the clock is ahead */
+            break;
+    }
+}
+
+/* Once it is gone nothing leads from its last name to them. */
+static void say_folder(struct draft *r, const struct ulid *id, struct bytes name)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    const struct service_spec *spec = service_spec(c, catalog_get(c, id));
+
+    if (spec && hold_counts(spec) && !bytes_equal(spec_folder(spec), name))
+        buf_printf(&r->text,
+                   " (its data stay under its first name: `kith rm --purge " BYTES_FMT "`)",
+                   BYTES_ARG(spec_folder(spec)));
+}
+
 static void end_one(struct draft *r, struct ulid id, const struct change *request)
 {
     struct context *c = &r->control->context;
@@ -65,6 +104,10 @@ static void end_one(struct draft *r, struct ulid id, const struct change *reques
     draft_say(r, remove ? "removes" : "stops", name);
     if (remove && request->purge)
         (void)purge(r, name);
+    else if (remove)
+        say_folder(r, &id, name);
+    if (remove)
+        remove_twins(r, name);
     desire_set(r, &id, remove ? DESIRED_REMOVED : DESIRED_STOPPED);
     if (remove && request->force)
         removal_now(c, r->turn, &id, name);

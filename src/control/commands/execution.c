@@ -1,5 +1,6 @@
 #include "control/commands/execution.h"
 
+#include "control/catalog/service_status.h"
 #include "control/commands/batches.h"
 #include "control/commands/command_history.h"
 #include "control/commands/decision.h"
@@ -85,12 +86,38 @@ static bool is_undone(const struct execution *x)
 
 /* ---- steps that run ---- */
 
+/* What a step applied to be run once is not done while it runs, as for those that need it. */
+static enum command_state state_of_work(const struct execution *x, const struct batch_step *step,
+                                        struct bytes *why)
+{
+    const struct catalog *c = &x->context->catalog;
+
+    for (uint32_t k = 0; k < step->specs_n; k++) {
+        const struct service *s = catalog_named(c, step->specs[k].name);
+
+        if (!s || s->job || !service_works(c, s))
+            continue;
+        if (service_finished(s, /* well= */ false) > service_finished(s, /* well= */ true)) {
+            *why = bytes_str("what it runs once has failed");
+            return COMMAND_STATE_FAILED;
+        }
+        if (service_finished(s, /* well= */ true) < service_wanted(c, s))
+            return COMMAND_STATE_RUNNING;
+    }
+    return COMMAND_STATE_DONE;
+}
+
 static void follow(struct execution *x, uint32_t k)
 {
     struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
     struct bytes why;
     enum command_state state = watch_outcome(x->context, x->turn->state, &id, &why);
 
+    if (state == COMMAND_STATE_DONE || state == COMMAND_STATE_RUNNING) {
+        enum command_state work = state_of_work(x, &x->batch->steps[k], &why);
+
+        state = work == COMMAND_STATE_DONE ? state : work;
+    }
     if (state == COMMAND_STATE_RUNNING && is_late(x, k))
         why = bytes_str("it began, but was not in effect by its deadline");
     else if (state == COMMAND_STATE_RUNNING && is_undone(x))
@@ -229,8 +256,14 @@ static uint32_t count_begun(const struct execution *x)
 static void undo_all(struct execution *x, const struct setback *known, struct buf *text)
 {
     struct bytes said = known->why;
+    bool done = !known->there && rehearsal_undo(play(x), x->row, &said);
+    const uint8_t *list_end =
+        bytes_starts(said, bytes_str(REVERT_BUT)) ? memchr(said.data, ';', said.len) : NULL;
 
-    if (!known->there && rehearsal_undo(play(x), x->row, &said))
+    if (done && list_end)
+        buf_printf(text, "; what the batch did is undone, %.*s", (int)(list_end - said.data),
+                   (const char *)said.data);
+    else if (done)
         buf_str(text, "; all that the batch did is undone");
     else if (bytes_starts(said, bytes_str(REVERT_NOTHING)))
         buf_str(text, "; all is as it was before");

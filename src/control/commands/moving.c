@@ -43,9 +43,14 @@ struct mover {
 
 static bool find_slot(struct draft *r, const struct change *request, struct mover *m)
 {
-    uint32_t wanted = service_wanted(&r->control->context.catalog, m->service);
+    uint32_t wanted =
+        m->service->job ? 1 : service_wanted(&r->control->context.catalog, m->service);
     uint64_t number = 0;
 
+    if (m->service->job && !request->empty)
+        return refuse(
+            r, request->service,
+            "it is a job: each run is placed anew, and data stay on their host until that is lost (--empty)");
     if (service_every_host(m->service))
         return refuse(r, request->service, "it runs once on every host: there is nowhere to move");
     if (!request->slot.len && wanted != 1) {
@@ -103,7 +108,8 @@ static void move_empty(struct draft *r, struct mover *m)
     const struct catalog *c = &r->control->context.catalog;
     const struct ulid *data =
         ulid_is_zero(&m->data.lineage) ? &m->is->row.instance : &m->data.lineage;
-    struct placement_row row = {.data = r->id, .data_from = *data, .to = m->to};
+    struct placement_row row = {
+        .data = r->id, .data_from = *data, .to = m->to, .run_ms = m->is->row.run_ms};
 
     if (!m->counts || ulid_is_zero(&m->data.node)) {
         (void)refuse(r, m->service->row.name, "it has no data to leave: move it without --empty");
@@ -133,6 +139,13 @@ static void move_whole(struct draft *r, struct mover *m)
                    "without them, by --empty",
                    BYTES_ARG(node_called(&c->context.catalog, &m->data.node)));
         draft_reject(r, m->service->row.name);
+        return;
+    }
+    if (service_spec(&c->context.catalog, m->service)->partition == PARTITION_OWNER &&
+        !ulid_is_zero(&row.node) && !node_lives(&c->context.catalog, &row.node)) {
+        (void)refuse(
+            r, m->service->row.name,
+            "its owner is not there, and may still run it: wait for that host, or `kith forget` it");
         return;
     }
     if (wanted && ulid_equal(wanted, &row.node)) {
@@ -197,10 +210,20 @@ static uint32_t count_slots(struct draft *r, const struct ulid *node)
 
 static void say_drained(struct draft *r, const struct ulid *node, struct bytes name)
 {
+    const struct catalog *c = &r->control->context.catalog;
     uint32_t slots = count_slots(r, node);
+    const struct service *s;
 
     buf_printf(&r->text, BYTES_FMT " is drained: %u slot%s elsewhere", BYTES_ARG(name), slots,
                slots == 1 ? " moves" : "s move");
+    SERVICES_FOREACH(s, c)
+    {
+        struct holding data = s->job ? hold_of(c, service_placements(s)) : (struct holding){0};
+
+        if (s->job && service_spec(c, s)->data == DATA_KIND_STATE && ulid_equal(&data.node, node))
+            buf_printf(&r->text, "; warning: the job " BYTES_FMT " stays, with its data",
+                       BYTES_ARG(s->row.name));
+    }
 }
 
 /* What healing had decided: whoever says that the host is to be used knows better. What went wrong there before that

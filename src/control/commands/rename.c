@@ -117,12 +117,19 @@ void rename_service(struct draft *r, const struct service *s, struct bytes name)
     struct bytes former = arena_bytes(&r->mem, s->row.name);
     struct service_row row = s->row;
     struct ulid id = s->id;
+    bool is_new = catalog_find(&r->control->context.catalog, name) != s;
 
     row.name = name;
     row.spec = service_applied(s);
     draft_put_name(r, former, &id, /* renamed= */ true);
     draft_put_name(r, name, &id, /* renamed= */ true);
     draft_put_service(r, &id, &row);
+    if (is_new)
+        altered_add(&r->altered,
+                    &(struct alteration){.of = id,
+                                         .aspect = ASPECT_NAME,
+                                         .from = {.text = former},
+                                         .to = {.text = name, .number = RENAME_NEW_NAME}});
     buf_printf(&r->text, "%s" BYTES_FMT " is called " BYTES_FMT " now", r->text.len ? ", " : "",
                BYTES_ARG(former), BYTES_ARG(name));
 }
@@ -136,6 +143,16 @@ static struct bytes present_name(const void *catalog, struct bytes name)
     return s ? s->row.name : name;
 }
 
+struct service_spec rename_reworded(const struct catalog *c, const struct service_spec *spec,
+                                    struct arena *mem)
+{
+    struct service_spec ret =
+        reword_spec(&(struct rewording){.name_of = present_name, .arg = c, .mem = mem}, spec);
+
+    ret.mesh.allow = spec->mesh.allow; /* it goes by the name that a caller runs under */
+    return ret;
+}
+
 /* A new version would have it run once more. */
 static bool runs_once(const struct service_spec *spec)
 {
@@ -147,14 +164,12 @@ static void migrate_one(struct draft *r, const struct service *s, struct buf *le
 {
     const struct catalog *c = &r->control->context.catalog;
     const struct service_spec *is = service_spec(c, s);
-    struct rewording how = {.name_of = present_name, .arg = c, .mem = &r->mem};
-    struct service_spec reworded = reword_spec(&how, is);
+    struct service_spec reworded = rename_reworded(c, is, &r->mem);
     struct service_spec spec = revise_kept(r, s, &reworded);
     struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, r->services_n);
     struct wire_error err;
     struct realm realm;
 
-    spec.mesh.allow = is->mesh.allow; /* it goes by the name that a caller runs under */
     if (revise_same(is, &spec) || realm_rows_rest(r->turn->state, s->row.name, &realm, &r->mem))
         return;
     if (runs_once(is) || wire_check(&service_spec_struct, &spec, &err) ||

@@ -19,4 +19,11 @@ bool rename_is_free(struct draft *r, struct bytes name, const struct service *ta
 /* Each specification that has a former name in it is applied again with the present one. Accepts or rejects. */
 void rename_migrate(struct draft *r);
 
+/* In the `to.number` of its alteration: the service had not had this name before. */
+#define RENAME_NEW_NAME 1u
+
+/* With the present names of the services that it refers to; in mem. It may be over the wire's bounds then. */
+struct service_spec rename_reworded(const struct catalog *c, const struct service_spec *spec,
+                                    struct arena *mem);
+
 #endif

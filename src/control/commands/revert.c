@@ -1,5 +1,6 @@
 #include "control/commands/revert.h"
 
+#include "control/catalog/references.h"
 #include "control/catalog/versions.h"
 #include "control/commands/command_history.h"
 #include "control/commands/desire.h"
@@ -14,6 +15,8 @@ struct reverting {
     const struct catalog *catalog;
     struct altered all;
     bool force;
+    bool spares; /* what has been changed since */
+    const struct command_row *command;
 };
 
 /* How a thing stands that the command changed. */
@@ -87,8 +90,9 @@ static bool is_covered(const struct reverting *v, const struct alteration *a)
 {
     if (a->aspect == ASPECT_CREATED || a->aspect == ASPECT_DRAINED)
         return false;
-    return find(v, &a->of, ASPECT_CREATED) || (a->aspect == ASPECT_COUNT && !service_of(v, a) &&
-                                               is_removal(find(v, &a->of, ASPECT_DESIRED)));
+    return find(v, &a->of, ASPECT_CREATED) ||
+           ((a->aspect == ASPECT_COUNT || a->aspect == ASPECT_NAME) && !service_of(v, a) &&
+            is_removal(find(v, &a->of, ASPECT_DESIRED)));
 }
 
 /* ---- how it stands ---- */
@@ -100,6 +104,15 @@ static bool runs_like(const struct reverting *v, const struct service *s,
         version_spec(v->draft->turn->state, &s->id, version, &v->draft->mem);
 
     return spec && service_has_spec(s) && revise_says_the_same(v->draft, s, spec);
+}
+
+/* That version runs, or has gone back by itself: nobody has applied another one since. */
+static bool is_left_at(const struct reverting *v, const struct service *s,
+                       const struct ulid *version)
+{
+    struct ulid applied = service_applied(s);
+
+    return ulid_equal(&applied, version) || runs_like(v, s, version);
 }
 
 static enum standing standing(bool is_back, bool is_as_left)
@@ -121,22 +134,27 @@ static enum standing stands(const struct reverting *v, const struct alteration *
     switch (a->aspect) {
     case ASPECT_CREATED:
         return standing(s->row.desired == DESIRED_REMOVED,
-                        runs_like(v, s, &a->to.id) || (later && runs_like(v, s, &later->to.id)));
+                        runs_like(v, s, &a->to.id) || (later && is_left_at(v, s, &later->to.id)));
     case ASPECT_COUNT:
         return standing(altered_count_of(s) == a->from.number, altered_count_of(s) == a->to.number);
     case ASPECT_DESIRED:
         return standing(s->row.desired == a->from.number, s->row.desired == a->to.number);
     case ASPECT_VERSION:
-        return standing(runs_like(v, s, &a->from.id), runs_like(v, s, &a->to.id));
+        return standing(runs_like(v, s, &a->from.id), is_left_at(v, s, &a->to.id));
     default:
         return standing(bytes_equal(s->row.name, a->from.text),
                         bytes_equal(s->row.name, a->to.text));
     }
 }
 
+static bool is_spared(const struct reverting *v, const struct alteration *a)
+{
+    return v->spares && service_of(v, a) && !is_covered(v, a) && stands(v, a) == STANDS_CHANGED;
+}
+
 static bool is_due(const struct reverting *v, const struct alteration *a)
 {
-    return !is_covered(v, a) && stands(v, a) != STANDS_BACK;
+    return !is_covered(v, a) && stands(v, a) != STANDS_BACK && !is_spared(v, a);
 }
 
 /* ---- whether it can be changed back ---- */
@@ -169,15 +187,24 @@ static bool may_have_name(const struct reverting *v, struct bytes name)
         return rename_is_free(v->draft, name, /* taker= */ NULL);
     if (other->row.desired == DESIRED_REMOVED || find(v, &other->id, ASPECT_CREATED))
         return true;
-    buf_printf(&v->draft->text, "the name " BYTES_FMT " belongs to another service now",
+    buf_printf(&v->draft->text,
+               "the name " BYTES_FMT " belongs to another service now: is this undone already?",
                BYTES_ARG(name));
     return false;
+}
+
+/* Of a service that was removed, and may have been renamed by the same batch before. */
+static struct bytes first_name(const struct reverting *v, const struct alteration *removal)
+{
+    const struct alteration *renamed = find(v, &removal->of, ASPECT_NAME);
+
+    return (renamed ? renamed : removal)->from.text;
 }
 
 static bool may_revert_gone(const struct reverting *v, const struct alteration *a)
 {
     if (is_removal(a))
-        return may_have_name(v, a->from.text) && !draft_elsewhere(v->draft, a->from.text);
+        return may_have_name(v, first_name(v, a)) && !draft_elsewhere(v->draft, first_name(v, a));
     buf_printf(&v->draft->text, "the service %s that it changed has been removed",
                ulid_text(&a->of).s);
     return false;
@@ -221,6 +248,29 @@ static bool may_revert(const struct reverting *v, const struct alteration *a)
            may_end(v, s, /* remove= */ false);
 }
 
+static bool may_have_edges(const struct reverting *v)
+{
+    struct draft *r = v->draft;
+    struct service_spec *specs = arena_array(&r->mem, v->all.count, sizeof(*specs));
+    struct ulid *ids = arena_array(&r->mem, v->all.count, sizeof(*ids));
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < v->all.count; k++) {
+        const struct alteration *a = &v->all.items[k];
+        const struct service *s = service_of(v, a);
+        const struct service_spec *former = NULL;
+
+        if (!s || !is_due(v, a) || (a->aspect != ASPECT_VERSION && a->aspect != ASPECT_CREATED))
+            continue;
+        if (a->aspect == ASPECT_VERSION)
+            former = version_spec(r->turn->state, &s->id, &a->from.id, &r->mem);
+        specs[n] = former ? *former : (struct service_spec){0};
+        specs[n].name = s->row.name;
+        ids[n++] = s->id;
+    }
+    return v->force || revise_keeps_order(r, specs, ids, n);
+}
+
 /* ---- changing back ---- */
 
 /* Whoever has the name is to be removed anyway: it goes at once. */
@@ -246,6 +296,7 @@ static void create_again(struct reverting *v, const struct alteration *a, uint32
         return;
     if (count && count->from.number != ALTERED_EVERY_HOST)
         spec.count = count->from.number;
+    spec.name = first_name(v, a);
     free_name(v, spec.name, &id);
     draft_service(r, &id);
     desire_create(r, &spec, &id, &spec_id, (enum desired)a->from.number);
@@ -292,6 +343,37 @@ static void revert_desired(struct draft *r, const struct service *s, const struc
     desire_set(r, &id, (enum desired)a->from.number);
 }
 
+/* A version that was applied after the command refers to it. */
+static bool is_adopted(const struct reverting *v, struct bytes name)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, v->catalog)
+    {
+        const struct service_spec *spec = service_spec(v->catalog, s);
+
+        if (spec && references_have(spec, name) &&
+            version_applied_us(v->draft->turn->state, &s->id, &s->row.spec) / KITH_MS >
+                v->command->at_ms)
+            return true;
+    }
+    return false;
+}
+
+/* A name that it had from this command alone stands for nothing again, unless others have taken it up since. */
+static void revert_name(const struct reverting *v, const struct service *s,
+                        const struct alteration *a)
+{
+    struct draft *r = v->draft;
+
+    free_name(v, a->from.text, &a->of);
+    rename_service(r, s, a->from.text);
+    if (a->to.number == RENAME_NEW_NAME && catalog_find(v->catalog, a->to.text) == s &&
+        !is_adopted(v, a->to.text))
+        (void)context_delete(&r->control->context, r->turn, TABLE_ID_NAME, a->to.text,
+                             /* major= */ 0);
+}
+
 static void revert_one(struct reverting *v, const struct alteration *a, uint32_t number)
 {
     struct draft *r = v->draft;
@@ -325,16 +407,43 @@ static void revert_one(struct reverting *v, const struct alteration *a, uint32_t
         apply_again(r, s, &a->from.id, number);
         break;
     default:
-        free_name(v, a->from.text, &a->of);
-        rename_service(r, s, a->from.text);
+        revert_name(v, s, a);
     }
+}
+
+/* Unless nothing would be left to do: then the refusal says more. */
+static void spare(struct reverting *v)
+{
+    bool some = false;
+
+    v->spares = true;
+    for (uint32_t k = 0; k < v->all.count; k++)
+        some = some || is_due(v, &v->all.items[k]);
+    v->spares = some;
+}
+
+static void say_spared(const struct reverting *v)
+{
+    struct buf *text = &v->draft->text;
+
+    for (uint32_t k = 0; k < v->all.count; k++) {
+        if (is_spared(v, &v->all.items[k]))
+            buf_printf(text, "%s " BYTES_FMT, text->len ? "," : REVERT_BUT,
+                       BYTES_ARG(service_of(v, &v->all.items[k])->row.name));
+    }
+    if (text->len)
+        buf_str(text, "; all else is undone");
 }
 
 /* False: it is said why not. */
 static bool revert_all(struct reverting *v, const struct command_row *command)
 {
+    struct ulid own = draft_derive(&v->draft->terms.cause, DERIVED_UNDO, 0);
     uint32_t due = 0;
 
+    v->command = command;
+    if (ulid_equal(&v->draft->id, &own))
+        spare(v);
     for (uint32_t k = 0; k < v->all.count; k++) {
         if (!is_due(v, &v->all.items[k]))
             continue;
@@ -351,6 +460,9 @@ static bool revert_all(struct reverting *v, const struct command_row *command)
                        command_kind_name(command->kind));
         return false;
     }
+    if (!may_have_edges(v))
+        return false;
+    say_spared(v);
     for (uint32_t k = v->all.count; k-- > 0;) {
         if (is_due(v, &v->all.items[k]))
             revert_one(v, &v->all.items[k], k);

@@ -3,6 +3,7 @@
 #include "control/catalog/progress.h"
 #include "control/catalog/versions.h"
 #include "control/commands/resize.h"
+#include "control/commands/vet.h"
 #include "control/control_internal.h"
 #include "control/placement/hold.h"
 
@@ -82,6 +83,20 @@ static const struct service_spec *former(struct draft *r, const struct service *
     return NULL;
 }
 
+bool revise_keeps_order(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
+                        uint32_t count)
+{
+    struct vet_error why = {0};
+    bool ok = vet_cycles(&r->control->context.catalog,
+                         &(struct apply){.specs = specs, .specs_n = count}, ids, &why);
+
+    if (!ok)
+        buf_printf(&r->text, "with the former version of " BYTES_FMT " %s", BYTES_ARG(why.service),
+                   buf_cstr(&why.text));
+    buf_deinit(&why.text);
+    return ok;
+}
+
 /* It went back by itself: what is asked for is so already, and the row is to say it. */
 static void confirm_back(struct draft *r, const struct service *s, const struct ulid *applied)
 {
@@ -117,10 +132,16 @@ bool revise_back(struct draft *r, const struct service *s)
         buf_str(&r->text, "there is no other version of it to go back to");
         return false;
     }
-    buf_printf(&r->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
-    version_tell(&r->text, r->turn->state, &s->id, &before);
     struct service_spec sized = revise_kept(r, s, spec);
 
+    if (vet_becomes_job(s, &sized)) {
+        buf_str(&r->text, VET_BECOMES_JOB);
+        return false;
+    }
+    if (!revise_keeps_order(r, &sized, &s->id, 1))
+        return false;
+    buf_printf(&r->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
+    version_tell(&r->text, r->turn->state, &s->id, &before);
     revise(r, s, &sized, &spec_id);
     return true;
 }

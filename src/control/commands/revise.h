@@ -22,4 +22,8 @@ void revise(struct draft *r, const struct service *s, const struct service_spec 
  * there is none, which r->text says. The count stays. */
 bool revise_back(struct draft *r, const struct service *s);
 
+/* These former versions of the services `ids`, taken together, close no cycle. False: r->text names it. */
+bool revise_keeps_order(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
+                        uint32_t count);
+
 #endif

@@ -153,7 +153,10 @@ static void look_at_service(struct search *s, const struct row *row)
 
     if (!service || !service->known)
         return;
-    if (service_is_alias(s->catalog, service))
+    if (service_is_alias(s->catalog, service) &&
+        names_next_former(s->catalog, &id, &(struct bytes){0}))
+        why = "another service got its new name during a cut: to keep it, `kith undo` its rename";
+    else if (service_is_alias(s->catalog, service))
         why = "it was created twice, and the other one is in effect";
     else if (service->row.desired == DESIRED_REMOVED && is_older(s, row, STALE_REMOVAL))
         why = "its removal does not come to an end";
@@ -201,7 +204,8 @@ static void look_at_own(struct search *s, const struct row *row)
     const struct member *m = members_get(s->catalog->members, &node);
 
     if (m && m->row && !m->forgotten && !m->restarting && m->state == MEMBER_STATE_DEAD)
-        tell(s, row, m->row->name, "its host is dead",
+        tell(s, row, m->row->name,
+             "its host is dead: forget it only if it and its data will not come back",
              arena_printf(&s->mem, "kith forget " BYTES_FMT, BYTES_ARG(m->row->name)));
 }
 

@@ -59,7 +59,7 @@ static struct bytes service_text(const struct state *state, const struct row *ro
     if (service_row_decode(&v, row->value, mem, &err))
         return (struct bytes){0};
     memcpy(id.b, row->key.data, row->key.len < sizeof(id.b) ? row->key.len : sizeof(id.b));
-    buf_printf(&out, "to be %s, at ", desired_name(v.desired));
+    buf_printf(&out, "to be %s as " BYTES_FMT ", at ", desired_name(v.desired), BYTES_ARG(v.name));
     version_tell(&out, state, &id, &v.spec);
     struct bytes ret = arena_bytes(mem, buf_bytes(&out));
 

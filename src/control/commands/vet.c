@@ -6,8 +6,8 @@
 #include "control/catalog/bus.h"
 #include "control/catalog/mentions.h"
 #include "control/catalog/schedule.h"
+#include "control/catalog/tags.h"
 #include "control/commands/vet_mesh.h"
-#include "control/placement/tags.h"
 #include "graph/cycles.h"
 #include "graph/graph_query.h"
 
@@ -323,8 +323,8 @@ static void add_waiting(struct graph *g, const struct catalog *c, const struct a
     }
 }
 
-static bool vet_cycles(const struct catalog *c, const struct apply *request, const struct ulid *ids,
-                       struct vet_error *err)
+bool vet_cycles(const struct catalog *c, const struct apply *request, const struct ulid *ids,
+                struct vet_error *err)
 {
     struct graph *g = graph_without(c, request, ids);
     bool ok = true;
@@ -340,7 +340,8 @@ static bool vet_cycles(const struct catalog *c, const struct apply *request, con
             if (to && ulid_equal(to, &ids[k]))
                 ok = bad(err, spec->name, "it needs itself, by its former name " BYTES_FMT,
                          BYTES_ARG(spec->needs[j]));
-            else if (to && graph_set_edge(g, &ids[k], to, last) == GRAPH_HELD)
+            else if (to && graph_edge_state(c->graph, &ids[k], to) != GRAPH_HELD &&
+                     graph_set_edge(g, &ids[k], to, last) == GRAPH_HELD)
                 ok = say_cycle(c, request, ids, g, &ids[k], to, err);
         }
     }
@@ -360,8 +361,7 @@ static bool has_exits(const struct service_spec *spec)
            spec->before_stop.argv_n || spec->restart.unhealthy_ms;
 }
 
-/* What hosts of an earlier version would do wrong; NULL: nothing. */
-static const char *unknown_to_members(const struct catalog *c, const struct service_spec *spec)
+const char *vet_unknown_at(const struct service_spec *spec, uint32_t feature)
 {
     const struct {
         bool used;
@@ -393,10 +393,15 @@ static const char *unknown_to_members(const struct catalog *c, const struct serv
     };
 
     for (size_t k = 0; k < sizeof(all) / sizeof(all[0]); k++) {
-        if (all[k].used && members_feature(c->members) < all[k].feature)
+        if (all[k].used && feature < all[k].feature)
             return all[k].what;
     }
     return NULL;
+}
+
+bool vet_becomes_job(const struct service *s, const struct service_spec *spec)
+{
+    return s && !s->job && spec->job.kind != JOB_KIND_NONE && service_placements(s);
 }
 
 bool vet_apply(const struct catalog *c, const struct apply *request, const struct ulid *ids,
@@ -414,7 +419,9 @@ bool vet_apply(const struct catalog *c, const struct apply *request, const struc
         }
         if (s && s->row.desired == DESIRED_REMOVED)
             return bad(err, spec->name, "it is just being removed: apply again when it is gone");
-        const char *unknown = unknown_to_members(c, spec);
+        if (vet_becomes_job(s, spec))
+            return bad(err, spec->name, VET_BECOMES_JOB);
+        const char *unknown = vet_unknown_at(spec, members_feature(c->members));
 
         if (unknown)
             return bad(err, spec->name,

@@ -21,6 +21,15 @@ struct vet_error {
 /* ids[i] is what specs[i] is in the registry, or will be. True: fine. */
 bool vet_apply(const struct catalog *c, const struct apply *request, const struct ulid *ids,
                struct vet_error *err);
+/* Of that, only whether what they need would go in a circle. An edge that is held out already may stay. */
+bool vet_cycles(const struct catalog *c, const struct apply *request, const struct ulid *ids,
+                struct vet_error *err);
+/* Its instances would go on beside the runs of a job, or be taken for one. */
+bool vet_becomes_job(const struct service *s, const struct service_spec *spec);
+#define VET_BECOMES_JOB                                                                            \
+    "it runs all the time, and cannot become a job: `kith rm` it first, or take another name"
+/* What hosts of this feature level (members.h) would do wrong; NULL: nothing. */
+const char *vet_unknown_at(const struct service_spec *spec, uint32_t feature);
 /* Something that the service needs waits for a service of this name, which it is to get. */
 bool vet_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name);
 /* The services that need this one and are to run (for rm: that are not removed), directly or not, those

@@ -20,6 +20,13 @@ void exits_print(struct buf *out, const struct local *i)
         buf_str(out, ": it needed more memory than resources.limits allow");
 }
 
+static void finish(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+{
+    i->done = true;
+    i->ended_ms = t->wall_us / KITH_MS;
+    lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+}
+
 void exits_again(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                  const char *how)
 {
@@ -32,7 +39,10 @@ void exits_again(struct locals *locals, struct context *c, struct turn *t, struc
     if (!restart_again(&i->history, i->spec ? &i->spec->restart : &none, i->lasted, t->now_us,
                        &wait_us)) {
         local_say(i, "%s; failed: no restarts left", how);
-        lifecycle_rest(locals, c, t, i, INSTANCE_STATE_FAILED);
+        if (i->run_ms) /* no other host tries it: the run is over, and is on record */
+            finish(locals, c, t, i);
+        else
+            lifecycle_rest(locals, c, t, i, INSTANCE_STATE_FAILED);
         return;
     }
     i->state = INSTANCE_STATE_PENDING;
@@ -58,10 +68,8 @@ void exits_ended(struct locals *locals, struct context *c, struct turn *t, struc
         exits_again(locals, c, t, i, how);
         return;
     }
-    i->done = true;
-    i->ended_ms = t->wall_us / KITH_MS;
     local_say(i, "%s", how);
-    lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+    finish(locals, c, t, i);
 }
 
 void exits_cut_short(struct locals *locals, struct context *c, struct turn *t, struct local *i)

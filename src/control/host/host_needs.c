@@ -31,12 +31,13 @@ bool host_needs_are_there(struct context *c, struct turn *t, struct local *i, ki
 
 enum standing { STANDING_THERE, STANDING_UNSURE, STANDING_LOST };
 
-static bool any_says_it_runs(const struct service *s)
+/* Not one whose slot has been given to another host: that is gone, however soon the next one serves. */
+static bool any_says_it_runs(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (i->state == INSTANCE_STATE_RUNNING)
+        if (i->state == INSTANCE_STATE_RUNNING && instance_placed(c, i))
             return true;
     }
     return false;
@@ -52,7 +53,8 @@ static enum standing standing_of(const struct context *c, const struct edge_view
         return STANDING_THERE;
     if (e->to && service_serving(&c->catalog, e->to))
         return STANDING_UNSURE;
-    if (e->to && any_says_it_runs(e->to) && e->to->healthy_changed_us + SERVICE_SETTLE > sure_us)
+    if (e->to && any_says_it_runs(&c->catalog, e->to) &&
+        e->to->healthy_changed_us + SERVICE_SETTLE > sure_us)
         sure_us = e->to->healthy_changed_us + SERVICE_SETTLE;
     if (now_us >= sure_us)
         return STANDING_LOST;

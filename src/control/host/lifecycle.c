@@ -14,9 +14,11 @@
 #include "control/host/rebind.h"
 #include "control/host/rendering.h"
 #include "control/host/rolling.h"
+#include "control/host/run_here.h"
 #include "control/host/unsealing.h"
 
 #define SIGNAL_KILL 9
+#define NOT_STARTED 127 /* the status that shells give */
 
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal)
 {
@@ -176,7 +178,11 @@ static void not_started(struct locals *locals, struct context *c, struct turn *t
     } else if (e->hook_status) {
         i->exit_status = e->hook_status;
         exits_ended(locals, c, t, i, buf_cstr(&how));
+    } else if (i->run_ms && (!e->by_host || run_here_is_hopeless(t, i))) {
+        i->exit_status = NOT_STARTED;
+        exits_ended(locals, c, t, i, buf_cstr(&how));
     } else if (e->by_host || runs_elsewhere(c, i)) {
+        i->run_retried = true;
         if (ulid_is_zero(&i->data))
             i->started_ms = 0; /* it never ran here, so nothing binds its slot to this host */
         local_say(i, "%s", buf_cstr(&how));

@@ -3,6 +3,7 @@
 #include "control/catalog/claims.h"
 #include "control/host/lifecycle.h"
 #include "control/host/local.h"
+#include "control/placement/runs.h"
 
 /* Who was granted it; zero: nobody. */
 static struct ulid holder_of(const struct turn *t, const struct local *i)
@@ -58,6 +59,9 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
 {
     struct ulid holder = holder_of(t, i);
 
+    if (!i->run_looked)
+        i->run_retried = !ulid_is_zero(&holder);
+    i->run_looked = true;
     if (ulid_equal(&holder, &c->self))
         return true;
     if (is_taken(c, &holder, i)) {
@@ -70,6 +74,20 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
     say_wait(c, i);
     local_write(c, t, i);
     return false;
+}
+
+bool run_here_is_witness(const struct context *c, const struct turn *t, const struct local *i)
+{
+    if (!i->run_ms || i->state != INSTANCE_STATE_REFUSED)
+        return false;
+    struct ulid holder = holder_of(t, i);
+
+    return ulid_equal(&holder, &c->self);
+}
+
+bool run_here_is_hopeless(const struct turn *t, const struct local *i)
+{
+    return i->run_retried && t->wall_us >= i->run_ms * KITH_MS + RUNS_AVOID;
 }
 
 bool run_here_is_over(const struct context *c, const struct turn *t, const struct local *i)

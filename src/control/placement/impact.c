@@ -20,6 +20,7 @@ struct hit { /* a service, and what the present loss does to it */
     const struct hit *through;  /* NULL: it is hit directly */
     const struct use *by;
     uint32_t lost, moving; /* its slots on lost hosts: those that get no other, and those that do */
+    uint32_t running;      /* of those two, the ones whose instance runs */
     bool starts_anew;      /* all of its instances have to */
     bool queued;
     struct hit *next; /* in the queue */
@@ -210,15 +211,47 @@ static bool lacks_votes(const struct catalog *c, const struct service *s,
     return spec && spec->partition == PARTITION_QUORUM && service_wanted(c, s);
 }
 
-/* Slots that have a host, lost or not. */
-static uint32_t count_placed(const struct catalog *c, const struct service *s)
+static bool slot_runs(const struct catalog *c, const struct placement *p)
+{
+    const struct instance *i = p ? catalog_placed(c, p) : NULL;
+
+    return i && instance_runs(c, i);
+}
+
+/* Slots that have a host, lost or not; or only those whose instance runs. */
+static uint32_t count_placed(const struct catalog *c, const struct service *s, bool running)
 {
     struct placement *p;
     uint32_t count = 0;
 
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
-    count += node_lives(c, &p->row.node) && service_wants_slot(c, s, &p->slot);
+    count += node_lives(c, &p->row.node) && service_wants_slot(c, s, &p->slot) &&
+             (!running || slot_runs(c, p));
     return count;
+}
+
+/* What has no host is down as things are, and nothing that needs it can start. That is no news by itself. */
+static void begin_as_it_is(struct impact *all)
+{
+    for (struct hit *h = all->hits; h < all->hits + all->count; h++) {
+        h->starts_anew = !count_placed(all->catalog, h->service, /* running= */ true);
+        if (h->uses && !h->lost && !h->moving && !service_serving(all->catalog, h->service) &&
+            !count_placed(all->catalog, h->service, /* running= */ false))
+            strike(all, h, IMPACT_EFFECT_DOWN, NULL, NULL);
+    }
+    spread(all);
+    for (struct hit *h = all->hits; h < all->hits + all->count; h++)
+        h->lasting = h->effect;
+}
+
+/* Their users may be hit harder now that they have to start anew. */
+static void spread_again(struct impact *all)
+{
+    for (struct hit *h = all->hits; h < all->hits + all->count; h++) {
+        for (const struct use *use = h->effect ? h->uses : NULL; use; use = use->next)
+            strike(all, use->user, effect_of(h, use), h, use);
+    }
+    spread(all);
 }
 
 struct impact_list impact_of_hosts(struct impact *all, const struct what_if *loss, bool meanwhile,
@@ -230,20 +263,24 @@ struct impact_list impact_of_hosts(struct impact *all, const struct what_if *los
 
         h->lost += loss->slots[k].end != WHAT_IF_MOVES;
         h->moving += loss->slots[k].end == WHAT_IF_MOVES;
+        h->running += slot_runs(all->catalog, catalog_placement(h->service, &loss->slots[k].slot));
     }
+    begin_as_it_is(all);
     for (struct hit *h = all->hits; h < all->hits + all->count; h++) {
         uint32_t gone = h->lost + h->moving;
+        bool all_gone =
+            gone && gone >= count_placed(all->catalog, h->service, /* running= */ false);
 
-        h->starts_anew = gone && gone >= count_placed(all->catalog, h->service);
-        if ((h->starts_anew && !h->moving) || lacks_votes(all->catalog, h->service, loss))
+        h->starts_anew = h->running >= count_placed(all->catalog, h->service, /* running= */ true);
+        if ((all_gone && !h->moving) || lacks_votes(all->catalog, h->service, loss))
             strike(all, h, IMPACT_EFFECT_DOWN, NULL, NULL);
         else if (h->lost && !service_every_host(h->service))
             strike(all, h, IMPACT_EFFECT_DEGRADES, NULL, NULL);
     }
-    spread(all);
+    spread_again(all);
     for (struct hit *h = all->hits; meanwhile && h < all->hits + all->count; h++) {
         h->lasting = h->effect;
-        if (h->starts_anew)
+        if (h->starts_anew && h->lost + h->moving)
             strike(all, h, IMPACT_EFFECT_DOWN, NULL, NULL);
     }
     return answer(all, mem);

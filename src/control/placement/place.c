@@ -1,6 +1,7 @@
 #include "control/placement/place.h"
 
 #include "base/mem.h"
+#include "control/catalog/tags.h"
 #include "control/placement/choice.h"
 #include "control/placement/displace.h"
 #include "control/placement/fared.h"
@@ -11,7 +12,6 @@
 #include "control/placement/slot_moves.h"
 #include "control/placement/spare.h"
 #include "control/placement/surplus.h"
-#include "control/placement/tags.h"
 #include "state/journal.h"
 #include "wire/text.h"
 
@@ -147,6 +147,27 @@ static void come_again(struct place *place, struct context *c, struct service *s
     catalog_touch(&c->catalog, s);
 }
 
+/* Its host has given its room to another one. As long as its row names that host, that room would count twice. */
+static bool is_crowded_out(const struct context *c, const struct vacancy *v,
+                           const struct tally *tally)
+{
+    const struct instance *i = catalog_placed(&c->catalog, v->former);
+    const struct tally_host *h = tally_find(tally, &v->former->row.node);
+
+    return i && i->state == INSTANCE_STATE_REFUSED && v->slot.len != SLOT_NODE_LEN && h &&
+           !tally_fits(h, service_spec(&c->catalog, v->service));
+}
+
+static void unplace(struct context *c, struct turn *t, const struct vacancy *v)
+{
+    struct arena mem = {0};
+    struct bytes reason = explain_former(c, v, &mem);
+
+    (void)place_write(c, t, v->service, &v->slot,
+                      &(struct placement_row){.reasons = &reason, .reasons_n = 1});
+    arena_deinit(&mem);
+}
+
 static void fill(struct place *place, struct context *c, struct turn *t, struct vacancy *v,
                  struct tally *tally)
 {
@@ -168,7 +189,9 @@ static void fill(struct place *place, struct context *c, struct turn *t, struct 
         h = displace_best(place, c, t, v, tally, &displaces);
     if (!h) {
         place->fruitless++;
-        if (leaves)
+        if (leaves && is_crowded_out(c, v, tally))
+            unplace(c, t, v);
+        else if (leaves)
             tally_add(tally, &v->former->row.node, spec);
         come_again(place, c, v->service, t->now_us + PLACE_RETRY);
         return;
@@ -279,7 +302,8 @@ static void fill_hosts(struct place *place, struct context *c, struct turn *t, s
     for (size_t k = 0; k < tally->count; k++) {
         struct slot slot = slot_node(&tally->hosts[k].node);
 
-        (void)look_at(place, c, t, s, &slot, tally);
+        if (!tally->hosts[k].barred)
+            (void)look_at(place, c, t, s, &slot, tally);
     }
 }
 

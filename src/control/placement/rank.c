@@ -1,9 +1,9 @@
 #include "control/placement/rank.h"
 
 #include "base/plant.h"
+#include "control/catalog/tags.h"
 #include "control/placement/devices.h"
 #include "control/placement/fared.h"
-#include "control/placement/tags.h"
 #include "state/hash.h"
 
 uint32_t rank_weight(const struct member *m)

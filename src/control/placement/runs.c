@@ -5,6 +5,7 @@
 #include "control/catalog/schedule.h"
 #include "control/common/context.h"
 #include "control/placement/choice.h"
+#include "control/placement/hold.h"
 #include "control/placement/place.h"
 #include "control/placement/waiting.h"
 #include "state/journal.h"
@@ -350,6 +351,15 @@ int64_t runs_next_ms(struct context *c, struct turn *t, const struct service *s)
         schedule_look(&spec->job, tz, ulid_ms(&s->id), /* after_ms= */ INT64_MAX,
                       t->wall_us / KITH_MS, &schedule);
     return schedule.next_ms == INT64_MAX ? 0 : schedule.next_ms;
+}
+
+bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct ulid *ret)
+{
+    const struct placement *p = service_placements(s);
+
+    *ret = hold_of(c, p).node;
+    return p && p->row.waits_ms && service_spec(c, s)->data == DATA_KIND_STATE &&
+           !ulid_is_zero(ret) && !node_lives(c, ret);
 }
 
 /* Its host says that the run has ended: the coordinator is about to withdraw it. */

@@ -35,4 +35,7 @@ const char *runs_start(struct place *place, struct context *c, struct turn *t, s
 /* When it is due next, as this peer knows; 0: it has no times, or its zone is not known here. */
 int64_t runs_next_ms(struct context *c, struct turn *t, const struct service *s);
 
+/* A run is due, and waits for a host that is not there and has the job's data: *ret. */
+bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct ulid *ret);
+
 #endif

@@ -136,13 +136,19 @@ void jobs_explain(struct lines *l, struct context *c, struct turn *t, const stru
 {
     struct arena mem = {0};
     struct job_info *runs;
+    struct ulid holder;
 
     (void)list_runs(c, t, s, &mem, &runs);
     if (ulid_is_zero(&runs[0].id))
         lines_add(l, "it has not run yet");
     else
         explain_run(l, &runs[0], &mem);
-    if (s->row.desired != DESIRED_RUNNING)
+    if (runs_wait_for_data(&c->catalog, s, &holder))
+        lines_add(l,
+                  "no run begins: its data are on " BYTES_FMT
+                  ", which is not there; `kith move " BYTES_FMT " --empty` goes on without them",
+                  BYTES_ARG(node_called(&c->catalog, &holder)), BYTES_ARG(s->row.name));
+    else if (s->row.desired != DESIRED_RUNNING)
         lines_add(l, "no run begins while it is stopped");
     else if (runs[0].next_ms)
         lines_add(l, "its next run is at %s", clock_text(runs[0].next_ms, &mem));

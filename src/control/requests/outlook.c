@@ -258,8 +258,11 @@ static void say_slot(struct lines *l, const struct context *c, const struct what
                   BYTES_ARG(from), BYTES_ARG(node_name(&c->catalog, &slot->to)));
         break;
     case WHAT_IF_WAITS:
-        lines_add(l, BYTES_FMT "/%s is down until " BYTES_FMT " is back, which has its data",
-                  BYTES_ARG(name), number, BYTES_ARG(from));
+        lines_add(l, BYTES_FMT "/%s is down until " BYTES_FMT " is back, which %s", BYTES_ARG(name),
+                  number, BYTES_ARG(from),
+                  service_spec(&c->catalog, slot->service)->partition == PARTITION_OWNER
+                      ? "owns it"
+                      : "has its data");
         break;
     case WHAT_IF_NONE:
         lines_add(l, BYTES_FMT "/%s of " BYTES_FMT " is down: no other host takes it",

@@ -84,6 +84,9 @@ void reads_hand_on(struct reads *r, struct context *c, struct turn *t, const str
     }
     if (!reads_add(r, c, t, w))
         return;
+    if (kind ==
+        WIRE_GET_HEALTH) /* nothing is read for it, and `kith` is to hear why before it gives up */
+        r->waits[r->count - 1].until_us = t->now_us + READS_GLANCE;
     forward_encode(&out, &request);
     post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), w->number);
     buf_deinit(&out);

@@ -9,6 +9,7 @@
 
 #define READS_MAX      64
 #define READS_PATIENCE (10 * KITH_SEC)
+#define READS_GLANCE   (4 * KITH_SEC)
 
 struct context;
 

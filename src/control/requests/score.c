@@ -45,8 +45,11 @@ static void add(const struct score_sight *by, struct score *s, const char *name,
 /* What serves nobody has no points for anything. */
 static void take_down(struct score *s)
 {
-    for (uint32_t k = 0; k < s->parts_n; k++)
+    for (uint32_t k = 0; k < s->parts_n; k++) {
+        if (k > 0 && s->parts[k].points == s->parts[k].most)
+            s->parts[k].why = bytes_str("this counts only while it serves");
         s->parts[k].points = 0;
+    }
     s->points = 0;
     s->state = HEALTH_STATE_DOWN;
 }

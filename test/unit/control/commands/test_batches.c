@@ -267,12 +267,79 @@ static void members_of_an_earlier_version_are_waited_for(void **state)
     world_free(w);
 }
 
+static void what_others_changed_meanwhile_stays_and_the_rest_is_undone(void **state)
+{
+    (void)state;
+    struct world *w = with_web();
+    struct service_spec bad = world_mode("bad", 1, "sick");
+    struct batch_step steps[] = {{.change = CHANGE(SCALE, "web", .count = 2)},
+                                 {.specs = &bad, .specs_n = 1, .deadline_ms = 20000}};
+    struct ulid id = submit(w, 0, steps, 2, ON_FAILURE_UNDO);
+
+    world_until(w, world_healthy(w, 0, "web") == 2, 10 * KITH_SEC);
+    world_pass(w, 5 * KITH_SEC);
+    (void)change(w, CHANGE(SCALE, "web", .count = 3));
+    (void)ends(w, id, COMMAND_STATE_FAILED, "is undone, but for what was changed since: web");
+    world_until(w, !world_service(w, 1, "bad"), KITH_MIN);
+    assert_int_equal(count_of(w, 1, "web"), 3);
+    world_free(w);
+}
+
+static void what_the_batch_itself_changed_twice_is_undone(void **state)
+{
+    (void)state;
+    struct service_spec next = world_mode("web", 1, "next"), bad = world_mode("web", 1, "sick");
+    struct service_spec other = world_mode("other", 1, "sick");
+    struct batch_step versions[] = {{.name = bytes_str("a"), .specs = &next, .specs_n = 1},
+                                    {.specs = &bad, .specs_n = 1, AFTER("a")}};
+    struct batch_step names[] = {
+        {.name = bytes_str("a"), .change = CHANGE(RENAME, "web", .name = bytes_str("site"))},
+        {.name = bytes_str("b"), .change = CHANGE(RM, "site"), AFTER("a")},
+        {.specs = &other, .specs_n = 1, AFTER("b"), .deadline_ms = 30000}};
+
+    bad.rollback_ms = 10000;
+    for (int renames = 0; renames < 2; renames++) {
+        struct world *w = with_web();
+        struct ulid id = submit(w, 0, renames ? names : versions, renames ? 3 : 2, ON_FAILURE_UNDO);
+
+        (void)ends(w, id, COMMAND_STATE_FAILED, "all that the batch did is undone");
+        world_until(w, world_with(w, "web", "MODE=well") == 1, KITH_MIN);
+        world_free(w);
+    }
+}
+
+static void what_runs_once_is_done_when_it_has_ended(void **state)
+{
+    (void)state;
+    struct world *w = with_web();
+    struct service_spec migrate = world_mode("migrate", 1, "well");
+    struct batch_step steps[] = {{.name = bytes_str("a"), .specs = &migrate, .specs_n = 1},
+                                 {.change = CHANGE(SCALE, "web", .count = 2), AFTER("a")}};
+
+    migrate.on_exit = ON_EXIT_NEVER;
+    migrate.check.kind = CHECK_KIND_NONE;
+    struct ulid id = submit(w, 0, steps, 2, ON_FAILURE_STOP);
+
+    world_pass(w, KITH_MIN);
+    assert_int_equal(count_of(w, 0, "web"), 1);
+    struct node *n = &w->nodes[world_host_of(w, "migrate")];
+
+    shell_exit(
+        n, shell_find(n, instance_id(service_first_instance(world_service(w, 0, "migrate")))), 0);
+    (void)ends(w, id, COMMAND_STATE_DONE, "in effect");
+    assert_int_equal(count_of(w, 0, "web"), 2);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_step_begins_when_those_before_it_are_in_effect),
         cmocka_unit_test(a_batch_whose_tenth_command_fails_does_as_it_says),
         cmocka_unit_test(what_fails_later_has_the_others_undone),
+        cmocka_unit_test(what_others_changed_meanwhile_stays_and_the_rest_is_undone),
+        cmocka_unit_test(what_the_batch_itself_changed_twice_is_undone),
+        cmocka_unit_test(what_runs_once_is_done_when_it_has_ended),
         cmocka_unit_test(of_several_that_expect_one_version_one_takes_effect),
         cmocka_unit_test(what_waits_beyond_its_deadline_expires),
         cmocka_unit_test(a_step_means_the_service_that_had_the_name),

@@ -150,12 +150,91 @@ static void what_cannot_be_undone_says_why(void **state)
     world_free(w);
 }
 
+static void neither_undo_nor_rollback_closes_a_cycle(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    (void)apply(w, world_edges(w, "b", 0, ""));
+    (void)apply(w, world_edges(w, "a", 0, "b"));
+    struct ulid freed = apply(w, world_edges(w, "a", 0, ""));
+
+    (void)apply(w, world_edges(w, "b", 0, "a"));
+    assert_refused(w, UNDO(freed), "goes in a circle");
+    assert_refused(w, CHANGE(ROLLBACK, "a"), "goes in a circle");
+    (void)change(w, CHANGE(UNDO, "", .command = freed, .force = true));
+    struct service_spec held = world_edges(w, "a", 0, "b");
+
+    world_apply(w, 0, &held, 1);
+    (void)accepted(w, "unchanged a; warning: that a needs b is held out");
+    world_free(w);
+}
+
+static void the_undo_of_a_rename_takes_the_name_back(void **state)
+{
+    (void)state;
+    for (int adopted = 0; adopted < 2; adopted++) {
+        struct world *w = world_new(1);
+        const struct catalog *c = &w->nodes[0].control->context.catalog;
+
+        (void)apply(w, world_edges(w, "legacy", 0, ""));
+        (void)apply(w, world_edges(w, "ghost", 0, "later"));
+        struct ulid id = change(w, CHANGE(RENAME, "legacy", .name = bytes_str("later")));
+
+        if (adopted)
+            (void)apply(w, world_edges(w, "user", 0, "later"));
+        (void)change(w, UNDO(id));
+        assert_non_null(catalog_named(c, bytes_str("legacy")));
+        assert_int_equal(catalog_find(c, bytes_str("later")) != NULL, adopted);
+        world_free(w);
+    }
+}
+
+static void what_comes_back_finds_a_renamed_service_that_went_with_it(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    (void)apply(w, world_edges(w, "db", 1, ""));
+    (void)apply(w, world_edges(w, "api", 1, "db"));
+    (void)change(w, CHANGE(RENAME, "db", .name = bytes_str("store")));
+    struct ulid id = change(w, CHANGE(RM, "store", .cascade = true));
+
+    world_until(w, !world_service(w, 0, "store") && !world_service(w, 0, "api"), KITH_MIN);
+    (void)change(w, UNDO(id));
+    world_until(w, world_healthy(w, 0, "api") == 1, KITH_MIN);
+    world_free(w);
+}
+
+static void a_service_that_was_created_twice_is_removed_whole(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+    struct service_spec specs[] = {world_mode("twin", 1, "x"), world_mode("twin", 1, "y")};
+
+    world_cut(w, 0, 1);
+    for (unsigned k = 0; k < 2; k++)
+        world_apply(w, k, &specs[k], 1);
+    world_pass(w, 5 * KITH_SEC);
+    world_heal(w, 0, 1);
+    world_pass(w, 20 * KITH_SEC);
+    (void)change(w, CHANGE(RM, "twin"));
+    world_pass(w, KITH_MIN);
+    assert_null(world_service(w, 1, "twin"));
+    assert_int_equal(world_running(w, "twin"), 0);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(undone_in_reverse_order_each_state_comes_back),
         cmocka_unit_test(what_was_changed_since_is_kept_unless_forced),
         cmocka_unit_test(a_removed_service_comes_back_at_any_moment),
+        cmocka_unit_test(neither_undo_nor_rollback_closes_a_cycle),
+        cmocka_unit_test(the_undo_of_a_rename_takes_the_name_back),
+        cmocka_unit_test(what_comes_back_finds_a_renamed_service_that_went_with_it),
+        cmocka_unit_test(a_service_that_was_created_twice_is_removed_whole),
         cmocka_unit_test(what_cannot_be_undone_says_why),
     };
 

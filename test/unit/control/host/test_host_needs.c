@@ -101,6 +101,24 @@ static void test_a_daemon_that_is_away_for_a_moment_loses_nothing(void **state)
     world_free(w);
 }
 
+static void test_a_need_that_is_replaced_at_once_was_lost_all_the_same(void **state)
+{
+    struct world *w = world_new(3);
+    struct service_spec specs[] = {world_edges(w, "db", 1, ""),
+                                   world_edges(w, "api", 3, "db:restart")};
+
+    (void)state;
+    specs[1].every_host = true;
+    world_apply(w, 0, specs, 2);
+    world_pass(w, 2 * SOON);
+    assert_int_equal(starts_of_api(w), 3);
+    world_power_off(w, world_host_of(w, "db"));
+    world_pass(w, 2 * SOON);
+    assert_int_equal(world_running(w, "db"), 1);
+    assert_int_equal(starts_of_api(w), 5);
+    world_free(w);
+}
+
 static void test_one_instance_that_is_left_is_enough(void **state)
 {
     struct world *w = with_edge("db:stop");
@@ -220,6 +238,7 @@ int main(void)
         cmocka_unit_test(test_each_policy_does_what_it_says),
         cmocka_unit_test(test_a_restarted_daemon_remembers_what_was_lost),
         cmocka_unit_test(test_a_daemon_that_is_away_for_a_moment_loses_nothing),
+        cmocka_unit_test(test_a_need_that_is_replaced_at_once_was_lost_all_the_same),
         cmocka_unit_test(test_one_instance_that_is_left_is_enough),
         cmocka_unit_test(test_another_policy_takes_effect_without_a_restart),
         cmocka_unit_test(test_work_that_is_done_is_never_lost),

@@ -109,6 +109,24 @@ static void test_it_is_foretold(void **state)
     world_free(w);
 }
 
+static void test_who_waits_for_room_takes_none(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec specs[] = {claims("batch", 1, 1500, 0), claims("web", 1, 1500, 10),
+                                   claims("small", 1, 200, 0)};
+
+    for (unsigned k = 0; k < 3; k++) {
+        world_apply(w, 0, &specs[k], 1);
+        world_pass(w, 30 * KITH_SEC);
+    }
+    assert_int_equal(world_running(w, "batch"), 0);
+    assert_int_equal(world_healthy(w, 0, "small"), 1);
+    world_change(w, 0, COMMAND_KIND_STOP, "web", 0, false);
+    world_until(w, world_healthy(w, 0, "batch") == 1, 3 * KITH_MIN);
+    world_free(w);
+}
+
 static void test_equals_stay(void **state)
 {
     (void)state;
@@ -145,6 +163,7 @@ int main(void)
         cmocka_unit_test(test_as_few_and_as_unimportant_as_will_do),
         cmocka_unit_test(test_what_matters_more_finds_room),
         cmocka_unit_test(test_it_is_foretold),
+        cmocka_unit_test(test_who_waits_for_room_takes_none),
         cmocka_unit_test(test_equals_stay),
         cmocka_unit_test(test_nobody_goes_where_there_is_room),
     };

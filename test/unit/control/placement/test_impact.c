@@ -150,11 +150,33 @@ static void test_what_has_to_move_cannot_start_without_what_it_needs(void **stat
     world_free(w);
 }
 
+static void test_what_is_down_already_keeps_others_from_starting_anew(void **state)
+{
+    struct world *w = world_new(1);
+    struct service_spec db = world_edges(w, "db", 1, ""), api = world_edges(w, "api", 1, "db");
+
+    (void)state;
+    world_apply(w, 0, (struct service_spec[]){db, api}, 2);
+    world_pass(w, 5 * KITH_SEC);
+    world_join(w);
+    db.count = 0;
+    api.count = 2; /* the second one waits on the new host */
+    world_apply(w, 0, &db, 1);
+    world_pass(w, 10 * KITH_SEC);
+    world_apply(w, 0, &api, 1);
+    world_pass(w, 10 * KITH_SEC);
+    assert_int_equal(world_running(w, "api"), 1);
+    assert_int_equal(effect_on(impact(w, "a"), "api"), IMPACT_EFFECT_DOWN);
+    assert_int_equal(impact(w, "b")->services_n, 0);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_what_was_foretold_comes_and_all_is_back_afterwards),
         cmocka_unit_test(test_impact_what_if_and_exposure_agree_about_a_host),
+        cmocka_unit_test(test_what_is_down_already_keeps_others_from_starting_anew),
         cmocka_unit_test(test_what_has_to_move_cannot_start_without_what_it_needs),
     };
 

@@ -401,9 +401,33 @@ static void test_many_slots_are_placed_in_several_turns(void **state)
     world_free(w);
 }
 
+static void test_every_host_means_those_with_the_tags(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct pair tag = {bytes_str("cost"), bytes_str("1")};
+    struct service_spec spec = world_spec("agent", 0, NULL);
+
+    for (unsigned k = 0; k < 2; k++) {
+        w->nodes[k].cost = "1";
+        world_restart(w, k);
+    }
+    spec.every_host = true;
+    spec.require = &tag;
+    spec.require_n = 1;
+    world_pass(w, 10 * KITH_SEC);
+    world_apply(w, 0, &spec, 1);
+    world_pass(w, 10 * KITH_SEC);
+    assert_int_equal(world_healthy(w, 0, "agent"), 2);
+    assert_int_equal(
+        service_wanted(&w->nodes[0].control->context.catalog, world_service(w, 0, "agent")), 2);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_host_means_those_with_the_tags),
         cmocka_unit_test(test_everybody_names_the_same_coordinator),
         cmocka_unit_test(test_who_knows_that_it_is_held_for_dead_decides_nothing),
         cmocka_unit_test(test_who_is_held_for_dead_and_alone_decides_all_the_same),

@@ -380,11 +380,119 @@ static void test_claims(void **state)
     arena_deinit(&mem);
 }
 
+static const struct job_info *last_run(struct world *w)
+{
+    const struct job_list *all = world_question(w, 0, WIRE_GET_JOBS, &(struct get_jobs){0});
+
+    return all->jobs;
+}
+
+static void test_a_run_that_no_host_can_start_has_failed(void **state)
+{
+    (void)state;
+    for (unsigned hosts = 1; hosts <= 3; hosts += 2) {
+        struct world *w = world_new(hosts);
+        struct service_spec spec = job((struct job_spec){.kind = JOB_KIND_ONCE});
+
+        for (unsigned k = 0; k < hosts; k++)
+            w->nodes[k].full = true;
+        world_apply(w, 0, &spec, 1);
+        world_pass(w, 45 * KITH_SEC);
+        assert_int_not_equal(last_run(w)->ended_ms, 0);
+        assert_int_equal(last_run(w)->exit_status, 127);
+        world_free(w);
+    }
+}
+
+static void test_a_run_is_handed_on_until_a_host_can_start_it(void **state)
+{
+    (void)state;
+    for (unsigned able = 0; able < 3; able++) {
+        struct world *w = world_new(3);
+        struct service_spec spec = job((struct job_spec){.kind = JOB_KIND_ONCE});
+
+        for (unsigned k = 0; k < 3; k++)
+            w->nodes[k].full = k != able;
+        world_trait(w, "redis", TRAIT_FINISHES);
+        world_apply(w, 0, &spec, 1);
+        world_pass(w, 9 * KITH_SEC);
+        assert_int_equal(starts(w), 1);
+        assert_int_equal(world_service(w, 0, "redis")->instances.count, 1);
+        world_free(w);
+    }
+}
+
+static void test_a_job_waits_for_its_data_until_it_is_told_not_to(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = every(10000);
+    struct ulid holder;
+
+    spec.data = DATA_KIND_STATE;
+    world_trait(w, "redis", TRAIT_FINISHES);
+    world_apply(w, 0, &spec, 1);
+    world_pass(w, 15 * KITH_SEC);
+    unsigned lost = 0;
+
+    while (!ulid_equal(&w->nodes[lost].id, &last_run(w)->node))
+        lost++;
+    unsigned left = (lost + 1) % 3;
+
+    world_power_off(w, lost);
+    world_pass(w, KITH_MIN);
+    assert_int_equal(starts(w), 1);
+    assert_true(runs_wait_for_data(&w->nodes[left].control->context.catalog,
+                                   world_service(w, left, "redis"), &holder));
+    assert_non_null(world_question(
+        w, left, WIRE_CHANGE,
+        &(struct change){.kind = COMMAND_KIND_MOVE, .service = spec.name, .empty = true}));
+    world_pass(w, KITH_MIN);
+    assert_in_range(starts(w), 6, 8);
+    world_free(w);
+}
+
+static void test_a_service_that_runs_does_not_become_a_job(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec spec = world_spec("redis", 2, NULL);
+
+    world_apply(w, 0, &spec, 1);
+    world_pass(w, KITH_SEC);
+    spec = every(10000);
+    world_apply(w, 0, &spec, 1);
+    assert_true(world_refused(w, "cannot become a job"));
+    world_free(w);
+}
+
+static void test_a_run_without_tries_left_stays_on_record(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = job((struct job_spec){.kind = JOB_KIND_ONCE});
+
+    spec.on_exit = ON_EXIT_ON_FAILURE;
+    spec.restart.max = 2;
+    world_trait(w, "redis", TRAIT_CRASHES);
+    world_apply(w, 0, &spec, 1);
+    world_pass(w, 10 * KITH_MIN);
+    assert_int_equal(starts(w), 3);
+    assert_int_not_equal(last_run(w)->ended_ms, 0);
+    assert_int_equal(last_run(w)->exit_status, 7);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_claims),
         cmocka_unit_test(test_it_runs_at_its_times),
+        cmocka_unit_test(test_a_run_that_no_host_can_start_has_failed),
+        cmocka_unit_test(test_a_run_is_handed_on_until_a_host_can_start_it),
+        cmocka_unit_test(test_a_job_waits_for_its_data_until_it_is_told_not_to),
+        cmocka_unit_test(test_a_service_that_runs_does_not_become_a_job),
+        cmocka_unit_test(test_a_run_without_tries_left_stays_on_record),
         cmocka_unit_test(test_no_second_one_begins_while_one_runs),
         cmocka_unit_test(test_or_it_begins_when_that_has_ended),
         cmocka_unit_test(test_who_waits_for_room_gets_it_in_turn),

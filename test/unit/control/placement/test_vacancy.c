@@ -375,6 +375,27 @@ static void test_a_host_without_power_is_replaced_at_once(void **state)
 }
 
 /* It has all of its cluster against it, and waits: it may be the one that is cut off. */
+/* With the first one that it sees again it would be the larger part. */
+static void test_who_was_alone_waits_until_it_sees_all_again(void **state)
+{
+    struct world *w = busy(3, NULL);
+    size_t at = world_log_end(w);
+
+    (void)state;
+    w->nodes[2].cut_from[0] = w->nodes[2].cut_from[1] = true;
+    w->nodes[0].cut_from[2] = w->nodes[1].cut_from[2] = true;
+    world_dead(w, 0, 2);
+    world_dead(w, 1, 2);
+    world_pass(w, 12 * KITH_SEC);
+    world_heal(w, 1, 2);
+    world_revive(w, 1);
+    world_pass(w, 1500 * KITH_MS);
+    heal_all(w);
+    world_pass(w, 10 * KITH_SEC);
+    assert_false(world_logged(w, "start", at));
+    world_free(w);
+}
+
 static void test_a_small_part_waits(void **state)
 {
     (void)state;
@@ -504,6 +525,7 @@ int main(void)
         cmocka_unit_test(test_what_ends_while_its_daemon_is_away_is_replaced),
         cmocka_unit_test(test_what_has_no_port_is_waited_for),
         cmocka_unit_test(test_a_host_without_power_is_replaced_at_once),
+        cmocka_unit_test(test_who_was_alone_waits_until_it_sees_all_again),
         cmocka_unit_test(test_a_small_part_waits),
         cmocka_unit_test(test_the_healthy_one_stays_though_it_is_younger),
         cmocka_unit_test(test_who_yields_is_out_of_look_ups_first),

@@ -154,7 +154,7 @@ static void each_of_twenty_changes_has_its_cause(void **state)
     assert_int_equal(all->entries_n, s.count);
     assert_int_equal(all->entries[11].chain_n, 2);
     assert_has(all->entries[11].chain[0], "scale by scaling");
-    assert_int_equal(blame(s.w, "shop", 3)->entries_n, 3);
+    assert_int_equal(blame(s.w, "web", 3)->entries_n, 3);
     (void)change(s.w, CHANGE(RM, "web", .force = true));
     assert_has(blame(s.w, "web", 1)->entries[0].what, "removes web");
     ask(s.w, 1, WIRE_GET_BLAME, &(struct get_blame){bytes_str("nobody"), 0});

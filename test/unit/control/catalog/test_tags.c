@@ -1,4 +1,4 @@
-#include "control/placement/tags.h"
+#include "control/catalog/tags.h"
 
 #include "test.h"
 

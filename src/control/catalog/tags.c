@@ -1,4 +1,4 @@
-#include "control/placement/tags.h"
+#include "control/catalog/tags.h"
 
 bool tags_are_said(const struct service_spec *spec)
 {
