@@ -333,16 +333,19 @@ static bool read_count(struct bytes text, uint64_t *ret)
     return units_whole(text, ret) == 0 && *ret <= UINT32_MAX;
 }
 
+static bool read_pids(struct bytes text, uint64_t *ret)
+{
+    *ret = 0;
+    return bytes_equal_str(text, "-1") || read_count(text, ret);
+}
+
 void compose_deploy(struct compose_reading *r, const struct yaml_node *service,
                     struct service_spec *ret)
 {
     const struct yaml_node *deploy = compose_get(service, "deploy");
-    const struct yaml_node *resources =
-        deploy && deploy->kind == YAML_MAP ? compose_get(deploy, "resources") : NULL;
-    const struct yaml_node *limits =
-        resources && resources->kind == YAML_MAP ? compose_get(resources, "limits") : NULL;
-    const struct yaml_node *mode =
-        deploy && deploy->kind == YAML_MAP ? compose_get(deploy, "mode") : NULL;
+    const struct yaml_node *limits = compose_find(service, "deploy.resources.limits");
+    const struct yaml_node *claims = compose_find(service, "deploy.resources.reservations");
+    const struct yaml_node *mode = compose_find(service, "deploy.mode");
     uint64_t count = ret->count, processes = 0;
 
     read_limit(r, service, "scale", read_count, &count);
@@ -351,8 +354,10 @@ void compose_deploy(struct compose_reading *r, const struct yaml_node *service,
     read_limit(r, limits, "memory", compose_size, &ret->limits.memory_bytes);
     read_limit(r, service, "cpus", read_cpus, &ret->limits.cpu_millis);
     read_limit(r, limits, "cpus", read_cpus, &ret->limits.cpu_millis);
-    read_limit(r, service, "pids_limit", read_count, &processes);
-    read_limit(r, limits, "pids", read_count, &processes);
+    read_limit(r, service, "pids_limit", read_pids, &processes);
+    read_limit(r, limits, "pids", read_pids, &processes);
+    read_limit(r, claims, "memory", compose_size, &ret->resources.memory_bytes);
+    read_limit(r, claims, "cpus", read_cpus, &ret->resources.cpu_millis);
     ret->count = (uint32_t)count;
     ret->limits.processes = (uint32_t)processes;
     ret->every_host = mode && bytes_equal_str(compose_value(r, mode), "global");

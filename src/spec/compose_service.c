@@ -2,6 +2,7 @@
 
 #include "spec/compose_parts.h"
 
+#include <assert.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <string.h>
@@ -25,6 +26,20 @@ static const struct yaml_node *get_merged(const struct yaml_node *map, const cha
 const struct yaml_node *compose_get(const struct yaml_node *map, const char *key)
 {
     return get_merged(map, key, 0);
+}
+
+const struct yaml_node *compose_find(const struct yaml_node *map, const char *path)
+{
+    char key[32];
+
+    for (size_t len; map && *path; path += len + (path[len] == '.')) {
+        len = strcspn(path, ".");
+        assert(len < sizeof(key));
+        memcpy(key, path, len);
+        key[len] = '\0';
+        map = map->kind == YAML_MAP ? compose_get(map, key) : NULL;
+    }
+    return map;
 }
 
 void compose_note(struct compose_reading *r, struct bytes name, const char *format, ...)
@@ -85,6 +100,8 @@ static void read_program(struct compose_reading *r, const struct yaml_node *serv
         ret->argv_n = compose_list(r, entry, argv, SERVICE_SPEC_ARGV_MAX_ITEMS);
     else
         ret->container.arguments = command && command->kind != YAML_NULL;
+    if (ret->argv_n == 1 && !argv[0].len) /* [""]: none, not even the image's */
+        ret->argv_n = 0;
     if (command && command->kind != YAML_NULL)
         ret->argv_n +=
             compose_list(r, command, argv + ret->argv_n, SERVICE_SPEC_ARGV_MAX_ITEMS - ret->argv_n);
@@ -118,9 +135,11 @@ static void read_restart(struct compose_reading *r, const struct yaml_node *serv
                          struct service_spec *ret)
 {
     static const char failure[] = "on-failure";
-    struct bytes text = read_text(r, service, "restart");
+    const struct yaml_node *condition = compose_find(service, "deploy.restart_policy.condition");
+    struct bytes text = condition ? compose_value(r, condition) : read_text(r, service, "restart");
 
-    if (bytes_equal_str(text, "no") || bytes_equal_str(text, "false"))
+    if (bytes_equal_str(text, "no") || bytes_equal_str(text, "none") ||
+        bytes_equal_str(text, "false"))
         ret->on_exit = ON_EXIT_NEVER;
     if (!bytes_starts(text, bytes_str(failure)))
         return;
@@ -194,6 +213,30 @@ static bool is_known(struct bytes key)
     return bytes_starts(key, bytes_str("x-"));
 }
 
+/* Of the maps that are read, the keys that are: each between spaces. */
+static const struct {
+    const char *path, *known;
+} parts[] = {{"healthcheck", " test interval timeout retries disable "},
+             {"deploy", " replicas mode resources restart_policy "},
+             {"deploy.restart_policy", " condition "},
+             {"deploy.resources", " limits reservations "},
+             {"deploy.resources.limits", " cpus memory pids "},
+             {"deploy.resources.reservations", " cpus memory "}};
+
+static void list_parts_left_out(struct buf *names, const struct yaml_node *service)
+{
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+        const struct yaml_node *map = compose_find(service, parts[i].path);
+
+        for (const struct yaml_node *item = map && map->kind == YAML_MAP ? map->items : NULL; item;
+             item = item->next) {
+            if (!bytes_equal_str(item->key, "<<") &&
+                !compose_names(bytes_str(parts[i].known), item->key))
+                buf_printf(names, ", %s." BYTES_FMT, parts[i].path, BYTES_ARG(item->key));
+        }
+    }
+}
+
 static void tell_left_out(struct compose_reading *r, const struct yaml_node *service)
 {
     struct buf names = {0};
@@ -202,6 +245,7 @@ static void tell_left_out(struct compose_reading *r, const struct yaml_node *ser
         if (!is_known(item->key))
             buf_printf(&names, ", " BYTES_FMT, BYTES_ARG(item->key));
     }
+    list_parts_left_out(&names, service);
     if (names.len)
         compose_note(r, service->key, "left out: %s", buf_cstr(&names) + 2);
     buf_deinit(&names);
@@ -285,6 +329,19 @@ static void add_host(struct service_spec *ret, struct pair *hosts, struct bytes 
         hosts[ret->container.hosts_n++] = (struct pair){name, value};
 }
 
+static void refuse_unknown_needs(struct compose_reading *r, const struct yaml_node *depends)
+{
+    for (const struct yaml_node *item = depends ? depends->items : NULL; item; item = item->next) {
+        struct bytes name = depends->kind == YAML_MAP ? item->key : item->text;
+
+        if (!bytes_equal_str(name, "<<") && !yaml_get(r->services, arena_str(r->text.mem, name)) &&
+            !compose_find(item, "required"))
+            spec_error(r->errors, item->at,
+                       "depends_on: there is no service " BYTES_FMT " in this file",
+                       BYTES_ARG(name));
+    }
+}
+
 void compose_relations(struct compose_reading *r, const struct yaml_node *service,
                        struct service_spec *ret)
 {
@@ -295,6 +352,7 @@ void compose_relations(struct compose_reading *r, const struct yaml_node *servic
     struct bytes *wants = arena_array(mem, r->services->count, sizeof(*wants));
     struct pair *hosts = arena_array(mem, CONTAINER_SPEC_HOSTS_MAX_ITEMS, sizeof(*hosts));
 
+    refuse_unknown_needs(r, depends);
     ret->container.hosts_n = compose_extra_hosts(r, service, hosts, CONTAINER_SPEC_HOSTS_MAX_ITEMS);
     for (const struct yaml_node *other = r->services->items; other; other = other->next) {
         struct bytes name = compose_name(mem, other->key);

@@ -13,6 +13,8 @@ struct compose_reading {
 
 /* The value of a key, also of those that are merged in (<<). NULL: there is none. */
 const struct yaml_node *compose_get(const struct yaml_node *map, const char *key);
+/* The same through several maps: "deploy.resources". */
+const struct yaml_node *compose_find(const struct yaml_node *map, const char *path);
 
 /* A line about a service; `name` as in the file. */
 void compose_note(struct compose_reading *r, struct bytes name, const char *format, ...)

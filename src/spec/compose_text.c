@@ -290,6 +290,13 @@ bool compose_size(struct bytes text, uint64_t *ret)
         *ret = *ret * 10 + (uint64_t)(text.data[at] - '0');
     if (!at || at == text.len)
         return at != 0;
+    uint64_t fraction = 0, of = 1; /* 1.5g */
+
+    for (at += text.data[at] == '.'; at < text.len && is_digit(text.data[at]) && of < 1000;
+         at++, of *= 10)
+        fraction = fraction * 10 + (uint64_t)(text.data[at] - '0');
+    if (at == text.len || (of > 1 && !memchr(text.data, '.', at)))
+        return false;
     const char *unit = strchr(units, text.data[at] | 0x20);
     bool in_bytes = at + 2 == text.len && (text.data[at + 1] | 0x20) == 'b';
 
@@ -299,6 +306,8 @@ bool compose_size(struct bytes text, uint64_t *ret)
         if (*ret > UINT64_MAX / 1024)
             return false;
         *ret *= 1024;
+        fraction *= 1024;
     }
+    *ret += fraction / of;
     return true;
 }

@@ -9,7 +9,8 @@ static void set_kind(struct schema_context *c, const struct schema_key *key,
                      const struct yaml_node *node, struct job_spec *job, enum job_kind kind)
 {
     if (job->kind != JOB_KIND_NONE)
-        spec_error(c->errors, node->key_at, "job.%s: a job has one of cron and every", key->name);
+        spec_error(c->errors, node->key_at, "job.%s: a job has one of cron, every and when",
+                   key->name);
     job->kind = kind;
 }
 
@@ -57,6 +58,25 @@ static void read_zone(struct schema_context *c, const struct schema_key *key,
         ((struct job_spec *)field)->zone = node->text;
 }
 
+/* JOB_KIND_NONE: it is neither. */
+static enum job_kind kind_without_times(const struct yaml_node *node)
+{
+    if (node->kind == YAML_TEXT && bytes_equal_str(node->text, "once"))
+        return JOB_KIND_ONCE;
+    return node->kind == YAML_TEXT && bytes_equal_str(node->text, "manual") ? JOB_KIND_MANUAL
+                                                                            : JOB_KIND_NONE;
+}
+
+static void read_when(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field)
+{
+    enum job_kind kind = kind_without_times(node);
+
+    if (kind == JOB_KIND_NONE)
+        schema_refuse(c, key, node->at, "is once or manual");
+    set_kind(c, key, node, field, kind == JOB_KIND_NONE ? JOB_KIND_MANUAL : kind);
+}
+
 static const struct schema_choice overlaps[] = {{"skip", OVERLAP_SKIP, false},
                                                 {"queue", OVERLAP_QUEUE, false},
                                                 {"allow", 0, true},
@@ -81,6 +101,7 @@ static void read_timeout(struct schema_context *c, const struct schema_key *key,
 static const struct schema_key job_keys[] = {
     {"cron", "cron: \"0 3 * * *\"", SCHEMA_CUSTOM, .read = read_cron},
     {"every", "every: 5m", SCHEMA_CUSTOM, .read = read_every},
+    {"when", "when: once, or manual", SCHEMA_CUSTOM, .read = read_when},
     {"zone", "zone: Europe/Berlin", SCHEMA_CUSTOM, .read = read_zone},
     {"timeout", "timeout: 1h", SCHEMA_CUSTOM, .read = read_timeout},
     {"overlap", "overlap: skip, or queue", SCHEMA_CHOICE,
@@ -100,13 +121,12 @@ void job_read(struct schema_context *c, const struct schema_key *key, const stru
         schema_read(c, &job_schema, node, &job);
         spec->job = job;
         if (job.kind == JOB_KIND_NONE)
-            spec_error(c->errors, node->at, "job: when? Write every: 5m or cron: \"0 3 * * *\"");
-        if (job.zone.len && job.kind == JOB_KIND_EVERY)
+            spec_error(c->errors, node->at,
+                       "job: when? Write every: 5m or cron: \"0 3 * * *\", or when: once");
+        if (job.zone.len && job.kind != JOB_KIND_CRON && job.kind != JOB_KIND_NONE)
             spec_error(c->errors, node->at, "job.zone: is for cron: remove it");
-    } else if (node->kind == YAML_TEXT && bytes_equal_str(node->text, "once")) {
-        spec->job.kind = JOB_KIND_ONCE;
-    } else if (node->kind == YAML_TEXT && bytes_equal_str(node->text, "manual")) {
-        spec->job.kind = JOB_KIND_MANUAL;
+    } else if (kind_without_times(node) != JOB_KIND_NONE) {
+        spec->job.kind = kind_without_times(node);
     } else {
         schema_refuse(c, key, node->at, "says when it runs");
     }

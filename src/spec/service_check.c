@@ -202,6 +202,18 @@ static void check_program(struct schema_context *c, const struct yaml_node *map,
                    prefix);
 }
 
+/* Dots and hyphens are nothing for a shell, but programs such as Elasticsearch take their settings so. */
+static bool is_env_name(struct bytes name)
+{
+    for (size_t i = 1; i < name.len; i++) {
+        uint8_t pair[] = {'_', name.data[i]};
+
+        if (pair[1] != '.' && pair[1] != '-' && !label_is_variable(bytes_of(pair, sizeof(pair))))
+            return false;
+    }
+    return label_is_variable(bytes_of(name.data, 1));
+}
+
 static void check_env(struct schema_context *c, const struct yaml_node *document)
 {
     const struct yaml_node *env = yaml_get(document, "env");
@@ -209,9 +221,10 @@ static void check_env(struct schema_context *c, const struct yaml_node *document
     if (!env)
         return;
     for (const struct yaml_node *item = env->items; item; item = item->next) {
-        if (item->key.len && !label_is_variable(item->key))
-            spec_error(c->errors, item->key_at,
-                       "env: a variable's name has letters, digits and _, and no digit first");
+        if (item->key.len && !is_env_name(item->key))
+            spec_error(
+                c->errors, item->key_at,
+                "env: a variable's name has letters, digits, _, . and -, and a letter or _ first");
     }
 }
 

@@ -344,7 +344,10 @@ static void write_job(struct buf *out, const struct job_spec *j)
         print_ms(item(&l, "every"), j->every_ms);
         break;
     default:
-        buf_str(out, j->kind == JOB_KIND_ONCE ? "job: once\n" : "job: manual\n");
+        if (j->timeout_ms || j->missed == MISSED_SKIP || j->overlap == OVERLAP_QUEUE)
+            buf_str(item(&l, "when"), j->kind == JOB_KIND_ONCE ? "once" : "manual");
+        else
+            buf_str(out, j->kind == JOB_KIND_ONCE ? "job: once\n" : "job: manual\n");
     }
     if (l.begun && j->missed == MISSED_SKIP)
         buf_str(item(&l, "missed"), "skip");

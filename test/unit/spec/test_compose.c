@@ -147,6 +147,30 @@ static void values_come_from_where_compose_has_them(void **state)
                                  NULL});
 }
 
+static void nothing_of_deploy_is_dropped_without_a_word(void **state)
+{
+    (void)state;
+    expect(
+        "services:\n"
+        "  search:\n"
+        "    image: search\n"
+        "    entrypoint: [\"\"]\n"
+        "    command: [serve]\n"
+        "    environment: {discovery.type: single-node}\n"
+        "    mem_limit: 1.5g\n"
+        "    pids_limit: -1\n"
+        "    healthcheck: {test: [CMD, ok], start_period: 2m}\n"
+        "    deploy:\n"
+        "      placement: {max_replicas_per_node: 1}\n"
+        "      restart_policy: {condition: none}\n"
+        "      resources: {reservations: {memory: 1g, devices: []}}\n",
+        (const char *const[]){
+            "left out: healthcheck.start_period, deploy.placement, deploy.resources.reservations.devices",
+            "on_exit: never", "memory: 1GiB", "memory: 1536MiB", "discovery.type", NULL});
+    refuse("services: {a: {image: a, depends_on: [b]}}\n",
+           "1:39: depends_on: there is no service b");
+}
+
 static void what_cannot_be_is_refused(void **state)
 {
     (void)state;
@@ -184,6 +208,7 @@ int main(void)
         cmocka_unit_test(services_know_each_other_by_their_names),
         cmocka_unit_test(ports_that_only_other_services_know_are_ports),
         cmocka_unit_test(values_come_from_where_compose_has_them),
+        cmocka_unit_test(nothing_of_deploy_is_dropped_without_a_word),
         cmocka_unit_test(what_cannot_be_is_refused),
         cmocka_unit_test(aliases_cannot_make_much_of_little),
     };
