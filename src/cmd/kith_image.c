@@ -28,6 +28,7 @@
 #include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -142,6 +143,12 @@ static int fill(struct fetch *f, struct image_config *config, char digest[IMAGES
     return rc == FETCH_DONE && !is_there(f, digest) ? unpack(f) : rc;
 }
 
+static bool is_nearly_full(const char *folder)
+{
+    struct statvfs disk;
+    return statvfs(folder, &disk) == 0 && disk.f_bavail < disk.f_blocks / 10;
+}
+
 static int bring(struct fetch *f)
 {
     struct image_config config = {0};
@@ -161,8 +168,8 @@ static int bring(struct fetch *f)
         fetch_remove(f->fresh);
     } else if (rc == FETCH_DONE) {
         rc = settle(f, &config, digest, boxed);
-    } else if (rc == FETCH_WRONG) {
-        fetch_remove(f->fresh);
+    } else { /* what was downloaded is kept for the next try, where that makes sense */
+        fetch_remove(rc == FETCH_WRONG || is_nearly_full(f->store) ? f->fresh : f->root);
     }
     return rc;
 }

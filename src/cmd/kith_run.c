@@ -55,7 +55,7 @@ struct run {
     struct arena mem;
     struct run_intent intent;
     struct outlog *log;
-    int signal_fd, output_fd;
+    int signal_fd, output_fd, memory_fd;
     struct confined confined;
     struct box box;
     struct end end; /* of the child, its first process, and all it started */
@@ -262,9 +262,10 @@ static void supervise(struct run *r)
                                {.fd = r->output_fd, .events = POLLIN},
                                {.fd = r->hook.begun ? r->hook.output_fd : -1, .events = POLLIN},
                                {.fd = r->reload.output_fd, .events = POLLIN},
-                               {.fd = r->lease.fd, .events = POLLIN}};
+                               {.fd = r->lease.fd, .events = POLLIN},
+                               {.fd = r->memory_fd, .events = POLLIN}};
         kith_time at_us = kith_time_min(end_time(&r->end), hook_time(&r->hook));
-        poll(fds, 5, wait_ms(kith_time_min(at_us, reload_time(&r->reload))));
+        poll(fds, 6, wait_ms(kith_time_min(at_us, reload_time(&r->reload))));
         if (fds[0].revents != 0)
             on_signals(r);
         if (fds[1].revents != 0)
@@ -275,6 +276,8 @@ static void supervise(struct run *r)
             copy_output(r, &r->reload.output_fd);
         if (fds[4].revents != 0)
             on_lease(r);
+        if (fds[5].revents != 0 && confine_heard(&r->confined, r->memory_fd))
+            end_signal(&r->end, SIGKILL, END_BY_KITHD);
     }
     while (r->output_fd >= 0 && copy_output(r, &r->output_fd))
         ;
@@ -388,6 +391,7 @@ static int prepare(struct run *r, char *why, size_t why_size)
         confine_make(&r->confined, "", &r->intent.limits, ulid_text(&r->intent.instance).s, why,
                      why_size) != 0)
         return CHILD_HOST;
+    r->memory_fd = confine_watch(&r->confined);
     if (!run_lease_begin(&r->lease, r->intent.lease_us)) {
         snprintf(why, why_size, "cannot watch its lease: %s", strerror(errno));
         return CHILD_HOST;
@@ -412,7 +416,7 @@ static int run(const char *dir)
 {
     static struct run r; /* not on the stack: most of its pages are never touched */
     r.dir = dir;
-    r.signal_fd = r.output_fd = r.lease.fd = r.reload.output_fd = -1;
+    r.signal_fd = r.output_fd = r.memory_fd = r.lease.fd = r.reload.output_fd = -1;
     r.files.dir = dir;
     r.box.files = &r.files;
     r.box.secrets = &r.secrets;

@@ -1,6 +1,7 @@
 #include "cmd/kith_run_volume.h"
 
 #include "cmd/kith_run_child.h"
+#include "shell/container.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -78,12 +79,14 @@ int volume_folders(const char *const **ret, const struct run_intent *intent, con
 {
     const struct container_spec *spec = &intent->container;
     const char **folders = arena_array(mem, spec->volumes_n + 1, sizeof *folders);
+    uint32_t order[CONTAINER_SPEC_VOLUMES_MAX_ITEMS];
+    container_volume_order(spec, order);
     for (uint32_t i = 0; i < spec->volumes_n; i++) {
-        const struct volume_spec *v = &spec->volumes[i];
+        const struct volume_spec *v = &spec->volumes[order[i]];
         char *path = v->host.len > 0 ? arena_str(mem, v->host)
                                      : arena_printf(mem, BYTES_FMT BYTES_FMT,
                                                     BYTES_ARG(intent->data_dir), BYTES_ARG(v->at));
-        folders[i] = path;
+        folders[order[i]] = path;
         if (access(path, F_OK) == 0)
             continue;
         if (v->host.len > 0) {

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
@@ -344,6 +345,35 @@ bool confine_ran_out(const struct confined *c)
             return strtoull(line + strlen(counter), NULL, 10) > 0;
     }
     return false;
+}
+
+int confine_watch(const struct confined *c)
+{
+    const char *dir = c->dirs[CONFINE_MEMORY];
+    char path[PATH_MAX + 32], both[32];
+    if (c->v2 || dir[0] == '\0')
+        return -1;
+    snprintf(path, sizeof path, "%s/memory.oom_control", dir);
+    int control = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = control >= 0 ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
+    snprintf(both, sizeof both, "%d %d", fd, control);
+    if (fd >= 0 && put(dir, "cgroup.event_control", both) != 0) {
+        close(fd);
+        fd = -1;
+    }
+    if (control >= 0)
+        close(control);
+    return fd;
+}
+
+bool confine_heard(const struct confined *c, int watch_fd)
+{
+    eventfd_t times;
+    (void)eventfd_read(watch_fd, &times);
+    for (int tries = 0; tries < 50 && !confine_ran_out(c);
+         tries++) /* the kernel tells first, and kills then */
+        nanosleep(&(struct timespec){.tv_nsec = 10 * 1000 * 1000}, NULL);
+    return confine_ran_out(c);
 }
 
 /* ---- the end ---- */

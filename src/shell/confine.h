@@ -43,6 +43,12 @@ void confine_set_idle(const char *dir, bool idle);
 /* Something in it was killed because it needed more memory than its limit. */
 bool confine_ran_out(const struct confined *c);
 
+/* v1 kills only the largest process, which may be a worker. This descriptor gets readable when memory has run out in
+ * the group or above it; -1: there is none, or the kernel kills all by itself. */
+int confine_watch(const struct confined *c);
+/* It is readable. True: something in this group was killed. */
+bool confine_heard(const struct confined *c, int watch_fd);
+
 /* Removes the group, with all that still runs in it. */
 void confine_remove(const struct confined *c);
 

@@ -172,6 +172,18 @@ static void put_bind(struct buf *out, const char *from, struct bytes at, const c
     buf_printf(out, ",\"options\":[%s]}", options);
 }
 
+void container_volume_order(const struct container_spec *spec,
+                            uint32_t ret[CONTAINER_SPEC_VOLUMES_MAX_ITEMS])
+{
+    for (uint32_t i = 0; i < spec->volumes_n; i++) {
+        uint32_t at = i;
+
+        for (; at > 0 && spec->volumes[ret[at - 1]].at.len > spec->volumes[i].at.len; at--)
+            ret[at] = ret[at - 1];
+        ret[at] = i;
+    }
+}
+
 static void put_mounts(struct buf *out, const struct container_plan *p)
 {
     static const char always[] =
@@ -191,13 +203,15 @@ static void put_mounts(struct buf *out, const struct container_plan *p)
         "{\"destination\":\"/sys/fs/cgroup\",\"type\":\"cgroup\",\"source\":\"cgroup\","
         "\"options\":[\"nosuid\",\"noexec\",\"nodev\",\"relatime\",\"ro\"]}";
     const struct container_spec *spec = &p->intent->container;
+    uint32_t order[CONTAINER_SPEC_VOLUMES_MAX_ITEMS];
 
+    container_volume_order(spec, order);
     buf_str(out, always);
     put_bind(out, p->init, bytes_str(CONTAINER_INIT), "\"bind\",\"ro\",\"nosuid\"");
     put_bind(out, "/etc/resolv.conf", bytes_str("/etc/resolv.conf"), "\"bind\",\"ro\"");
     for (uint32_t i = 0; i < spec->volumes_n; i++)
-        put_bind(out, p->volumes[i], spec->volumes[i].at,
-                 spec->volumes[i].read_only ? "\"rbind\",\"ro\"" : "\"rbind\"");
+        put_bind(out, p->volumes[order[i]], spec->volumes[order[i]].at,
+                 spec->volumes[order[i]].read_only ? "\"rbind\",\"ro\"" : "\"rbind\"");
     if (p->secrets)
         put_bind(out, p->secrets, bytes_str(RUNSECRETS_BOXED), "\"bind\",\"ro\"");
     buf_str(out, "],");

@@ -51,4 +51,8 @@ void container_config(struct buf *out, const struct container_plan *p);
 int container_find_user(struct container_user *ret, const char *root, const char *user,
                         struct buf *why);
 
+/* The numbers of its volumes, each after those that it lies in: in that order they are made and mounted. */
+void container_volume_order(const struct container_spec *spec,
+                            uint32_t ret[CONTAINER_SPEC_VOLUMES_MAX_ITEMS]);
+
 #endif

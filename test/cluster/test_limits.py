@@ -14,6 +14,11 @@ run: {exec: [/usr/bin/python3, -c, "held = [b'x' * (1 << 20) for _ in range(200)
 resources: {limits: {memory: 32MiB}}
 restart: {backoff: [200ms]}
 ---
+service: parent
+run: {exec: [/bin/sh, -c, "/usr/bin/python3 -c \\"held = [b'x' * (1 << 20) for _ in range(200)]\\"; sleep 1000"]}
+resources: {limits: {memory: 32MiB}}
+restart: {backoff: [1m]}
+---
 service: breeder
 run: {exec: [/bin/sh, -c, "for n in 1 2 3 4 5 6 7 8; do sleep 1000 & done; wait"]}
 resources: {limits: {processes: 4, numa: 1}}
@@ -56,6 +61,7 @@ def limits_hold():
         said = wait("what became of the hungry one", lambda: re.search("memory than|cannot limit.*", only(peer, "hungry")["reason"]), 60)
         if "cannot limit" in said.group():
             raise Skipped(said.group())
+        wait("the end of one whose child was hungry", lambda: "memory than" in only(peer, "parent")["reason"], 60)
         wait("what became of the writer", lambda: "its folder has 19 of the 8 MiB" in only(peer, "writer")["reason"], 60)
         wait("its end", lambda: only(peer, "writer")["state"] == "failed", 60)
         wait("a refused process", lambda: "fork" in peer.kith("logs", "breeder", check=False).stdout, 60)
