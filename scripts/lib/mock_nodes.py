@@ -11,7 +11,6 @@ from typing import Any, Callable, Optional
 PROTOCOLS = ("golem", "grass", "storj", "streamr")
 FAULTS = ("none", "401", "429", "500", "garbage", "silent", "slow")  # the last: its body comes a byte at a time
 CONTRACT = "0x" + "ab" * 20
-GOLEM_ID = "0x" + "cd" * 20
 BEFORE = Decimal(12)  # what each has earned when it starts
 SILENT_S = 60
 
@@ -48,16 +47,18 @@ def storj(node: "MockNode", path: str, _: bytes) -> Any:
 
 
 def golem(node: "MockNode", path: str, _: bytes) -> Any:
+    identity = f"0x{node.server_address[1]:040x}"
+
     def invoice(glm: Decimal, status: str, platform: str = "erc20-polygon-glm") -> dict[str, Any]:
-        return {"invoiceId": status + platform, "issuerId": GOLEM_ID, "recipientId": CONTRACT, "paymentPlatform": platform,
+        return {"invoiceId": status + platform, "issuerId": identity, "recipientId": CONTRACT, "paymentPlatform": platform,
                 "timestamp": now().strftime("%Y-%m-%dT%H:%M:%S.%fZ"), "amount": f"{glm:.18f}", "status": status}
     return {
-        "/me": {"identity": GOLEM_ID, "name": "provider", "role": "manager"},
+        "/me": {"identity": identity, "name": "provider", "role": "manager"},
         "/payment-api/v1/invoices": [invoice(BEFORE, "SETTLED"), invoice(node.earned() - BEFORE, "ACCEPTED"),
                                      invoice(BEFORE, "REJECTED"), invoice(BEFORE, "SETTLED", "erc20-hoodi-tglm")],
         "/payment-api/v1/payments/status": [],
         "/activity-api/v1/activity": ["one", "two"],
-        "/net-api/v2/net/status": {"nodeId": GOLEM_ID, "sessions": 4},
+        "/net-api/v2/net/status": {"nodeId": identity, "sessions": 4},
     }.get(path)
 
 
@@ -73,7 +74,7 @@ def streamr(node: "MockNode", path: str, body: bytes) -> Any:
 
 
 def grass(node: "MockNode", path: str, _: bytes) -> Any:
-    data = {"/retrieveUser": {"userId": "mock", "totalPoints": float(node.earned())},
+    data = {"/retrieveUser": {"userId": f"mock{node.server_address[1]}", "totalPoints": float(node.earned())},
             "/activeDevices": [{"deviceId": "one", "ipScore": 75, "aggUptime": 86400, "multiplier": 1}]}.get(path)
     return data and {"result": {"data": data}}
 

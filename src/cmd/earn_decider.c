@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cmd/kith_ask.h"
 #include "earn/raw_json.h"
+#include "spec/encoding.h"
 #include "store/file.h"
 
 #include <stdlib.h>
@@ -77,6 +78,7 @@ static void renew_rates(struct decider *d)
     if (s->name[0] && ask_now() >= s->next_us) {
         const char *why = read_source(&text, s->name);
 
+        encoding_make_plain(&text);
         if (!why && !rates_read(d->rates, d->terms.currency, buf_bytes(&text)))
             why = "it is no JSON object";
         s->trouble[0] = 0;

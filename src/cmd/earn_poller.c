@@ -49,9 +49,9 @@ static void secret_path(char path[PATH_MAX], const struct poller *p, const struc
 /* Each line is a word of printable ASCII, so that it cannot end the header that it goes into. */
 static bool split_lines(struct buf *secret)
 {
-    size_t kept = 0;
+    size_t kept = 0, mark = bytes_starts(buf_bytes(secret), bytes_str("\xef\xbb\xbf")) ? 3 : 0;
 
-    for (size_t i = 0; i < secret->len; i++) {
+    for (size_t i = mark; i < secret->len; i++) {
         uint8_t c = secret->data[i];
 
         if (c != '\n' && c != '\r' && (c < ' ' || c > '~'))
@@ -135,12 +135,30 @@ static void send_next(struct poller *p, struct flight *f)
     buf_deinit(&header);
 }
 
+/* An older account reaches the same node, by another address. Then the poll's trouble says so. */
+static bool is_counted_already(const struct poller *p, struct flight *f)
+{
+    for (size_t i = 0; i < p->terms.accounts_n && f->poll.reading.node[0]; i++) {
+        const struct account *other = &p->terms.accounts[i];
+
+        if (other->protocol != f->account.protocol || other->id >= f->account.id ||
+            strcmp(p->books[i].last.node, f->poll.reading.node) != 0)
+            continue;
+        text_keep_printf(
+            f->poll.trouble, sizeof(f->poll.trouble),
+            "it is the same node as %s, which counts its earnings: remove one of the two",
+            other->name);
+        return true;
+    }
+    return false;
+}
+
 static void land(struct poller *p, struct flight *f, bool read)
 {
     int64_t now_s = ask_wall_ms() / 1000;
     curl_off_t retry_s = 0;
 
-    if (read)
+    if (read && !is_counted_already(p, f))
         cashbook_enter(&f->book, &f->account, &f->poll.reading, now_s);
     else
         cashbook_fail(&f->book, f->poll.trouble, now_s);

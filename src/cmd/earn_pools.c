@@ -117,7 +117,12 @@ static bool set(struct api *a, const struct pool_step *step, int64_t value, cons
 bool pool_put_back(struct api *a, const struct pool_step *step, const char *cause)
 {
     /* A service that refuses this refused the step as well, or has become another one since. */
-    return set(a, step, step->from, cause) || a->fetch.status == 404 || a->fetch.status == 409;
+    struct pool_service is;
+
+    if (set(a, step, step->from, cause) || a->fetch.status == 404 || a->fetch.status == 409)
+        return true;
+    return a->fetch.status == 403 && service_get(a, step->service, &is, NULL) &&
+           (step->by_limit ? is.limit_millis : is.count) == step->from;
 }
 
 static bool command_is_done(struct api *a, const char *id)

@@ -27,15 +27,8 @@ static bool is_amount(const char *text, money *ret, unsigned scale)
 }
 
 /* A text that a spreadsheet would take for a formula gets a quote in front. */
-static void print_csv_cell(struct buf *out, const json_t *value)
+static void print_csv_text(struct buf *out, const char *text)
 {
-    const char *text = json_string_value(value);
-    money m;
-
-    if (json_is_integer(value) || is_amount(text, &m, 0)) {
-        column_cell(out, value);
-        return;
-    }
     if (!text || !*text)
         return;
     bool quoted = strpbrk(text, ",\"\r\n") != NULL;
@@ -44,6 +37,21 @@ static void print_csv_cell(struct buf *out, const json_t *value)
     for (; *text; text++)
         buf_printf(out, *text == '"' ? "\"%c" : "%c", *text);
     buf_str(out, quoted ? "\"" : "");
+}
+
+static void print_csv_cell(struct buf *out, const json_t *value)
+{
+    const char *text = json_string_value(value);
+    struct buf list = {0};
+    money m;
+
+    if (json_array_size(value))
+        column_cell(&list, value);
+    if (json_is_integer(value) || is_amount(text, &m, 0))
+        column_cell(out, value);
+    else
+        print_csv_text(out, list.len ? buf_cstr(&list) : text);
+    buf_deinit(&list);
 }
 
 static void print_csv(struct buf *out, const json_t *rows, const char *const *columns)

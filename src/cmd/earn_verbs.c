@@ -276,7 +276,7 @@ static int add(struct kith *k, struct api *a)
     struct cashbook *book = &books[at];
 
     if (book->failures) { /* whoever has mended something wants to see at once whether that helped */
-        book->next_s = 0;
+        book->next_s = ask_wall_ms() / 1000;
         book_put(a, kith_word(k, 0), book);
     }
     return tell_first_poll(k, a, &t->accounts[at],

@@ -124,7 +124,8 @@ static void enter_months(struct cashbook *b, const struct reading *r, int64_t no
     earn(b, r->counted, begin_s, now_s);
 }
 
-/* One that owes less than it did was paid out, and has earned what it owes since. */
+/* One that owes much less than it did was paid out, and has earned what it owes since. A small fall is an answer from
+ * an older block: it is taken off, and comes back with the next one. */
 static money stakes_earned(const struct reading *was, const struct reading *is)
 {
     money ret = 0;
@@ -134,7 +135,7 @@ static money stakes_earned(const struct reading *was, const struct reading *is)
 
         for (size_t k = 0; k < was->stakes_n; k++)
             before = was->stakes[k].id == is->stakes[i].id ? was->stakes[k].owed : before;
-        ret += is->stakes[i].owed - (is->stakes[i].owed >= before ? before : 0);
+        ret += is->stakes[i].owed - (is->stakes[i].owed > before / 2 ? before : 0);
     }
     return money_clamp(ret);
 }

@@ -60,7 +60,7 @@ const char *account_silence(const struct scene *s, size_t account)
     if (scene_rests(s, account))
         return NULL;
     if (s->now_s > due_s + a->deadline_s + OVERDUE_S)
-        return "no host polls it: kith-earn does not run on one that may, or has no secret there";
+        return "no host polls it: those that may are down, or lack kith-earn or its secret";
     return b->failures ? b->trouble : NULL;
 }
 

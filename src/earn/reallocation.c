@@ -64,7 +64,7 @@ void reallocation_recover(struct reallocation *r)
 {
     if (r->begun > (int64_t)r->steps_n)
         r->begun = (int64_t)r->steps_n;
-    turn_back(r, "it was interrupted");
+    turn_back(r, "the move was interrupted");
 }
 
 bool reallocation_is_open(const struct reallocation *r)

@@ -59,6 +59,10 @@ static void test_a_withdrawal_is_no_loss(void **state)
     cashbook_enter(&b, &a, &(struct reading){.stakes = {{2, 3}, {1, 110}, {3, 1}}, .stakes_n = 3},
                    AUGUST_1 + 60);
     assert_true(b.earned == 14);
+    for (money owed = 109; owed <= 110; owed++) /* an answer from an older block is no withdrawal */
+        cashbook_enter(&b, &a, &(struct reading){.stakes = {{1, owed}}, .stakes_n = 1},
+                       AUGUST_1 + 120);
+    assert_true(b.earned == 14);
 }
 
 static void test_sums_add_up_and_are_stored(void **state)
