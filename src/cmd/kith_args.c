@@ -101,7 +101,7 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_AGE] = {"age", 0, FLAG_DURATION, "TIME", "forget messages that are so old"},
     [FLAG_DEADLINE] =
         {"deadline", 0, FLAG_DURATION, "TIME",
-         "a command expires after it; a message comes again unless acknowledged within (30s)"},
+         "a command expires after it (1h); a message comes again unless acknowledged within (30s)"},
     [FLAG_BACKOFF] = {"backoff", 0, FLAG_LIST, "TIME,TIME",
                       "after the second time, the third and so on it comes again after these"},
     [FLAG_TRIES] = {"tries", 0, FLAG_NUMBER, "N",
@@ -224,7 +224,9 @@ static int take_duration(struct args *a, enum flag_id id, const char *value, str
 {
     int64_t us;
 
-    if (units_duration_us(bytes_str(value), &us) || us < 1000)
+    if (id == FLAG_EXPIRES && (strcmp(value, "0") == 0 || strcmp(value, "0s") == 0))
+        us = 0; /* never; each verb says whether it takes that */
+    else if (units_duration_us(bytes_str(value), &us) || us < 1000)
         return bad_value(id, value, "a time with its unit, such as 500ms, 30s, 10m or 2h", why);
     a->number[id] = us / 1000;
     return 0;

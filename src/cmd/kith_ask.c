@@ -2,6 +2,7 @@
 
 #include "cmd/kith_suggest.h"
 
+#include "cmd/kith_earlier.h"
 #include "cmd/kith_folder.h"
 #include "cmd/kith_login.h"
 #include "spec/units.h"
@@ -11,7 +12,8 @@
 #include <string.h>
 #include <time.h>
 
-#define PAUSE_MS 300
+#define PAUSE_MS  300
+#define GLANCE_MS 300 /* for its version, after it has not answered */
 
 kith_time ask_now(void)
 {
@@ -167,8 +169,11 @@ static bool worth_again(const struct ask *a)
 static int explain(struct kith *k, const struct ask *a)
 {
     const struct failed *f = a->answer;
-    const char *why = kith_client_why(k->client);
+    const char *why = arena_str(&k->mem, bytes_str(kith_client_why(k->client)));
 
+    if (a->result == KITH_CLIENT_TIMEOUT && earlier_is_peer(k, GLANCE_MS))
+        return kith_failed(
+            "the peer has not answered. It is of Kith 0.1, which may not know this request: upgrade it, or ask another one");
     if (a->result == KITH_CLIENT_GARBLED && !*why)
         return kith_failed("the peer's answer cannot be read: are both of one version?");
     if (a->result)
@@ -201,6 +206,13 @@ const void *ask_long(struct kith *k, enum wire_kind kind, const void *request,
     if (wire_check(frame_kind(kind)->type, request,
                    &err)) { /* only words of the command line can break bounds */
         *ret_status = kith_usage(k, "%s: %s", err.field, err.why);
+        return NULL;
+    }
+    const char *wrong = earlier_gets_wrong(kind, request);
+
+    if (wrong && earlier_is_peer(k, timeout_ms)) {
+        *ret_status =
+            kith_failed("hosts with an earlier version of Kith %s: upgrade them first", wrong);
         return NULL;
     }
     while (a = ask_once(k, kind, request, timeout_ms), worth_again(&a) && ask_now() < deadline_us)

@@ -113,6 +113,10 @@ static int read_terms(struct kith *k, struct batch_step *step, struct ulid *depe
     if (!args_texts(&k->args, FLAG_DEPENDS, SIZE_MAX, BATCH_STEP_DEPENDS_MAX_ITEMS, &ids,
                     &step->depends_n, &k->mem))
         return kith_usage(k, "--depends: at most %d commands", BATCH_STEP_DEPENDS_MAX_ITEMS);
+    for (uint32_t i = 0; i < k->args.list_n[FLAG_DEPENDS]; i++) {
+        if (!*k->args.list[FLAG_DEPENDS][i]) /* a script's variable that came out empty */
+            return kith_usage(k, "--depends: it wants the id of a command");
+    }
     for (uint32_t i = 0; i < step->depends_n; i++) {
         if (ulid_parse(&depends[i], ids[i]))
             return kith_usage(k,

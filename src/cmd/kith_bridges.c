@@ -103,6 +103,8 @@ int kith_bridge_new(struct kith *k)
         return status;
     if (request.name.len > INVITE_BRIDGE_NAME_MAX)
         return kith_usage(k, "NAME: up to 16 lower case letters, digits and inner hyphens");
+    if (args_has(&k->args, FLAG_EXPIRES) && !k->args.number[FLAG_EXPIRES])
+        return kith_usage(k, "--expires: an invitation has to expire: write a time such as 1h");
     identity_random(&secret, sizeof(secret));
     keys_sign_pair(&pair, &secret);
     request.invite = pair.public_key;

@@ -110,7 +110,10 @@ int kith_flag_get(struct kith *k)
     const struct flag_list *list = fetch(k, kith_word(k, 0), &status);
 
     if (!list || !list->flags_n)
-        return list ? kith_failed("the peer named no flag") : status;
+        return list
+                   ? kith_failed(
+                         "there is no such flag, or you may not read it: `kith whoami` has your rights")
+                   : status;
     return print_choice(k,
                         flag_pack(&list->flags->spec, &list->flags->progress,
                                   host ? bytes_str(host) : list->host, &k->mem),
@@ -182,9 +185,14 @@ static const char *read_names(const char *text, const struct bytes **list, uint3
     if (before)
         memcpy(names, *list, before * sizeof(*names));
     for (size_t len; *text; text += len + (text[len] == ',')) {
+        text += strspn(text, " ");
         len = strcspn(text, ",");
-        if (len)
-            names[(*n)++] = bytes_of(text, len);
+        size_t kept = len;
+
+        while (kept && text[kept - 1] == ' ')
+            kept--;
+        if (kept)
+            names[(*n)++] = bytes_of(text, kept);
     }
     *list = names;
     return *n > before ? NULL : "name at least one";

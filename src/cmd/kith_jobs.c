@@ -7,7 +7,8 @@
 #include <string.h>
 
 #define START_TIMEOUT_MS 60000 /* until it has begun */
-#define SIGNALLED        128   /* and the signal, as shells have it */
+#define NOT_STARTED      127
+#define SIGNALLED        128 /* and the signal, as shells have it */
 
 int kith_jobs(struct kith *k)
 {
@@ -62,9 +63,13 @@ static const struct job_info *look(struct kith *k, const struct run *r)
 static int end_as(const struct job_info *j)
 {
     if (j->lost || j->exit_status == INT64_MIN)
-        return kith_failed("nobody knows how it ended: " BYTES_FMT, BYTES_ARG(j->reason));
+        return kith_failed("nobody knows how it ended: " BYTES_FMT,
+                           BYTES_ARG(j->lost ? bytes_str("its host was lost") : j->reason));
     if (!j->ended_ms)
         (void)kith_failed("it was stopped: " BYTES_FMT, BYTES_ARG(j->reason));
+    else if (j->exit_status < 0 ||
+             j->exit_status == NOT_STARTED) /* it had no chance to say so itself */
+        (void)kith_failed("it " BYTES_FMT, BYTES_ARG(j->reason));
     if (!j->ended_ms && j->exit_status == 0)
         return KITH_FAILED;
     return (int)(j->exit_status < 0 ? SIGNALLED - j->exit_status : j->exit_status);
@@ -115,7 +120,7 @@ static int apply(struct kith *k, struct arena *mem, struct bytes *ret_service)
     struct service_spec spec = file.specs[0];
 
     if (spec.job.kind == JOB_KIND_NONE || spec.job.kind == JOB_KIND_ONCE)
-        spec.job = (struct job_spec){.kind = JOB_KIND_MANUAL};
+        spec.job.kind = JOB_KIND_MANUAL;
     if (spec.on_exit == ON_EXIT_RESTART)
         spec.on_exit = ON_EXIT_NEVER;
     spec.count = 0;

@@ -250,7 +250,9 @@ static int fill_request(struct kith *k, struct token_request *r, const struct cl
     r->roles = roles;
     r->seeds = seeds;
     r->expires_ms = args_has(&k->args, FLAG_EXPIRES) ? k->args.number[FLAG_EXPIRES] : TOKEN_MS;
-    return KITH_DONE;
+    return r->expires_ms
+               ? KITH_DONE
+               : kith_usage(k, "--expires: such a token has to expire: write a time such as 1h");
 }
 
 /* Roles and seeds are the only parts of a token that come from the command line. */

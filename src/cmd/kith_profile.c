@@ -147,7 +147,7 @@ static void ask_about(struct kith *k, struct target *t, uint32_t wait_ms)
     else if (failed)
         give_up(t, failed->text);
     else if (++t->silences == SILENCES)
-        give_up(t, bytes_str("its host does not answer"));
+        give_up(t, bytes_str("its host does not answer: it is cut off, or of Kith 0.1"));
     t->over = t->over || t->question.end;
 }
 

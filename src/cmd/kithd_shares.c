@@ -23,11 +23,13 @@ static int read_devices(struct resources *ret, struct bytes text, struct arena *
     int n = text.len > 0 ? sscanf(s, "%32[a-z0-9-]=%2u:%64[^ :]%c", name, &count, model, &rest) : 0;
     if (text.len == 0)
         return 0;
-    bool whole = n == 3 || (n == 2 && s[text.len - 1] != ':' && strchr(s, ':') == NULL);
+    const char *number = n >= 2 ? strchr(s, '=') + 1 : "";
+    bool whole = n >= 2 && number[strspn(number, "0123456789")] == (n == 3 ? ':' : '\0') &&
+                 strcspn(number, ":") <= 2;
     if (!whole || count < 1 || count > DEVICES_MAX) {
         buf_printf(
             why,
-            "--devices \"%s\": write NAME=COUNT or NAME=COUNT:MODEL, such as gpu=4:A100, with at most %d\n",
+            "--devices \"%s\": write one NAME=COUNT or NAME=COUNT:MODEL, such as gpu=4:A100, with at most %d\n",
             s, DEVICES_MAX);
         return 1;
     }

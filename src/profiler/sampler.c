@@ -12,6 +12,7 @@
 #include <time.h>
 #include <uthash.h>
 
+#define FEW_SAMPLES 30
 #define TICK_US     (KITH_SEC / PROFILE_HZ)
 #define LOOK_SHARE  20
 #define EAGER_RINGS 16u /* so many threads get one before they have run */
@@ -389,6 +390,7 @@ static json_t *notes_of(const struct sampler *s, bool ended)
          "Neither perf events nor ptrace are allowed, so processor time is shown by thread only."},
         {s->other_python, "Python functions are named for CPython 3.11 to 3.13 only."},
         {s->too_many, "It has more than 4096 threads, and the rest are left out."}};
+    uint64_t samples = (s->counts[TASK_USER_MS] + s->counts[TASK_SYSTEM_MS]) * PROFILE_HZ / 1000;
     json_t *ret = json_array();
 
     if (s->ring_error)
@@ -403,6 +405,12 @@ static json_t *notes_of(const struct sampler *s, bool ended)
         if (notes[i].is)
             json_array_append_new(ret, json_string(notes[i].text));
     }
+    if (samples && samples < FEW_SAMPLES)
+        json_array_append_new(
+            ret,
+            json_sprintf(
+                "It ran for about %llu samples only, so shares of processor time are rough: profile it for longer.",
+                (unsigned long long)samples));
     return ret;
 }
 

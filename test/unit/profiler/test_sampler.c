@@ -95,7 +95,8 @@ static void test_without_perf_events_a_function_is_named_and_runs_on(void **stat
     json_t *profile = profile_with(
         &(struct sampler_config){.pid = child, .for_us = 200 * KITH_MS, .no_perf = true}, "cpu",
         ";spin (");
-    bool refused = json_array_size(json_object_get(profile, "notes")) > 0;
+    const char *note = json_string_value(json_array_get(json_object_get(profile, "notes"), 0));
+    bool refused = note && !strstr(note, "samples only");
 
     assert_string_equal(profile_string(profile, "method"), "proc");
     assert_true(refused || has(json_object_get(profile, "cpu"), ";main (test-profiler-sampler);"));
