@@ -16,6 +16,19 @@ static struct get_bus_key request_of(const struct bus_holder *h, struct access_r
     return (struct get_bus_key){.needs = last, .needs_n = last->may != ACCESS_RIGHT_DENY};
 }
 
+const struct bus *bus_holder_first_key(struct kith *k, int *ret_status)
+{
+    static const char *const modest[] = {"send", "receive", "queue", "stream", "call", "call many"};
+    struct access_rule all = {ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)};
+    struct get_bus_key request = {.needs = &all, .needs_n = 1};
+
+    for (size_t i = 0; i < sizeof(modest) / sizeof(*modest); i++) {
+        if (strcmp(k->verb->name, modest[i]) == 0)
+            request.needs_n = 0;
+    }
+    return ask(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
+}
+
 const struct bus *bus_holder_key(struct kith *k, const struct bus_holder *h, bool *ret_refused)
 {
     struct access_rule last;

@@ -21,6 +21,9 @@ struct bus_holder { /* zeroed: it has no token */
     char edition[BUS_EDITION_MAX + 1]; /* of its rights, that the server was last found to have */
 };
 
+/* Its key, when a verb begins. Those that use single topics and streams say later which; all others need `run` on
+ * everything. NULL: *ret_status, and it has been said. */
+const struct bus *bus_holder_first_key(struct kith *k, int *ret_status);
 /* Its key, for what it needed last. NULL: there is none now; *ret_refused: nor later, which has been said. */
 const struct bus *bus_holder_key(struct kith *k, const struct bus_holder *h, bool *ret_refused);
 

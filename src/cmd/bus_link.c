@@ -208,6 +208,11 @@ static int store_again(struct bus_link *b, struct nats_message m)
 
     if (!answer && refusal.code && refusal.nobody)
         bus_for_nobody(b->k, m.subject);
+    else if (!answer && refusal.code == BUS_UNAVAILABLE &&
+             !bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM))) /* it cannot look */
+        kith_failed(BYTES_FMT " was not taken: either no queue or stream takes it, or the servers "
+                              "of the message bus cannot now",
+                    BYTES_ARG(m.subject));
     else if (!answer && refusal.code)
         kith_failed(BYTES_FMT " was not taken: %s", BYTES_ARG(m.subject), refusal.text);
     json_decref(answer);

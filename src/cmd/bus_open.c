@@ -3,7 +3,6 @@
 #include "cmd/kith_ask.h"
 #include "store/file.h"
 #include "trust/keys.h"
-#include "wire/gen/holder.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -69,7 +68,7 @@ static int by_peer(struct bus *ret, struct kith *k, bool quiet)
     } else {
         says = ask_bus(k, /* service= */ NULL, &status);
         if (says && says->holder)
-            says = ask(k, WIRE_GET_BUS_KEY, &(struct get_bus_key){0}, WIRE_BUS, &status);
+            says = bus_holder_first_key(k, &status);
     }
     if (!says)
         return status;

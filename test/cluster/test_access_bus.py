@@ -91,7 +91,7 @@ def the_verbs_of_kith_have_its_rights(cluster):
     expect("receive", ada(cluster, "receive", "shop-orders"), (0, "tea"))
     expect("a call", "nobody answers it" in ada(cluster, "call", "tools-x.add")[1], True)
     for words, lacks in (("send orders.cards.new x", "write on topic:orders.cards.new"), ("receive bank", "see on stream:bank"),
-                         ("stream", "see on stream:*"), ("stream new mine", "run on *"), ("call bank.pay", "write on topic:bank.pay")):
+                         ("stream", "see on stream:*"), ("queue retry mail", "run on *"), ("call bank.pay", "write on topic:bank.pay")):
         status, said = ada(cluster, *words.split())
         expect(f"{words}: {said}", (status, "lacks " + lacks in said), (1, True))
 

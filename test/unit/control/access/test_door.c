@@ -438,6 +438,8 @@ static void the_bus_takes_so_many_tokens_and_names(void **state)
         assert_true(ask_bus(w, "all", arena_printf(&mem, "write topic:t%u.x", i)));
     assert_true(!accounts_have(w, "\"t0.>") && accounts_have(w, "\"t1.>") &&
                 accounts_have(w, "\"t64.>"));
+    world_crash(w, 1); /* one peer is enough for the rest, and takes a third of the time */
+    world_crash(w, 2);
     for (unsigned i = 1; i <= BUS_HOLDERS_MAX; i++) {
         const char *name = arena_printf(&mem, "token-%u", i);
 
