@@ -253,6 +253,23 @@ def keys_and_topics_cross(sides):
         raise Failed(told)
 
 
+def a_role_takes_some_of_it_away(sides):
+    """the role of the other cluster holds back what is exported, and kith says so"""
+    eu, us = sides.eu.peers[0], sides.us.peers[0]
+    path = os.path.join(sides.eu.folder, "role.yaml")
+    with open(path, "w", encoding="utf-8") as file:
+        file.write('role: bridge:us\nrules: [{may: write, on: "*"}, {deny: [key:app/config/x, service:api]}]\n')
+    eu.kith("role", "apply", path, "--ack", "all")
+    expect("the key", curl(url(us, "/v1/kv/app/config/x?raw&dc=eu"))[0], 403)
+    wait("the service is withdrawn", lambda: not addresses(us, "api@eu"), 20)
+    expect("can", eu.kith("can", "bridge:us", "read", "key:app/config/x", check=False).stdout,
+           "no: bridge:us lacks read on key:app/config/x: the role bridge:us says deny on key:app/config/x\n")
+    expect("why-not", "the role bridge:us lacks see" in eu.kith("why-not", "api@us"), True)
+    expect("what is held", eu.ask("bridge", "us")[0]["held"], ["api (its role)"])
+    eu.kith("role", "rm", "bridge:us")
+    wait("it is found again", lambda: addresses(us, "api@eu"), 20)
+
+
 def a_gateway_is_replaced(sides):
     """a gateway is killed, and another one sends within 3 s"""
     carriers = sides.us.peers[0].ask("bridge", "eu")[0]["carriers"]
@@ -298,7 +315,8 @@ def main():
         us.wait_alive(20)
         return story(*on(Sides(eu, us), wrong_input_is_named, two_commands_join_two_clusters,
                          others_see_it_as_another_datacenter, changes_are_seen, a_service_exports_itself, what_is_to_stay_is_withdrawn,
-                         a_cluster_takes_over, keys_and_topics_cross, a_gateway_is_replaced, tokens_are_good_once, it_ends_on_both_sides))
+                         a_cluster_takes_over, keys_and_topics_cross, a_role_takes_some_of_it_away,
+                         a_gateway_is_replaced, tokens_are_good_once, it_ends_on_both_sides))
 
 
 if __name__ == "__main__":
