@@ -1655,6 +1655,118 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Token'}
         default: {$ref: '#/components/responses/Error'}
+  /audit:
+    get:
+      operationId: audit
+      tags: [access]
+      summary: A page of the audit log of one host, oldest lines first.
+      parameters:
+      - {name: node, in: query, description: 'its id or name; else this one', schema: {type: string}}
+      - {name: part, in: query, description: 'else changes and refusals', schema: {type: string, enum: [decisions, residency, all]}}
+      - {name: who, in: query, description: 'a name, or the accessor of a token', schema: {type: string}}
+      - {name: object, in: query, description: 'such as service:web or key:shop/*', schema: {type: string}}
+      - {name: since_ms, in: query, description: 'milliseconds since 1970', schema: {type: integer}}
+      - {name: newest, in: query, description: 'so many at most, from the end backwards', schema: {type: integer}}
+      - {name: file, in: query, description: 'with offset, as `next` of the page before says', schema: {type: integer}}
+      - {name: offset, in: query, description: 'see file', schema: {type: integer}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [lines, next]
+                properties:
+                  lines: {type: array, items: {type: object}, description: as docs/audit.md has them}
+                  next: {type: [string, 'null'], description: to be added to the query for the next page}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /audit/heads:
+    get:
+      operationId: auditHeads
+      tags: [access]
+      summary: The signed heads that one host holds of a log.
+      parameters:
+      - {name: node, in: query, description: 'who holds them; else this host', schema: {type: string}}
+      - {name: of, in: query, description: 'whose log; else that of who holds them', schema: {type: string}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            text/plain:
+              schema: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /audit/status:
+    get:
+      operationId: auditStatus
+      tags: [access]
+      summary: Whether the audit log is on, and how much of it each host keeps.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: ['on', all, size_bytes, age_ms]
+                properties:
+                  'on': {type: boolean}
+                  all: {type: boolean}
+                  size_bytes: {type: integer}
+                  age_ms: {type: integer}
+                  changed: {type: [string, 'null']}
+                  by: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /audit/on:
+    post:
+      operationId: auditOn
+      tags: [access]
+      summary: Have every host log each change and each refusal.
+      parameters:
+      - {name: size_bytes, in: query, description: 'how much each host keeps', schema: {type: integer}}
+      - {name: age_ms, in: query, description: 'and for how long', schema: {type: integer}}
+      - {name: all, in: query, description: 'also what programs repeat to show that they live', schema: {type: boolean}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /audit/off:
+    post:
+      operationId: auditOff
+      tags: [access]
+      summary: Log nothing more.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /tokens:
     get:
       operationId: tokens

@@ -1,10 +1,12 @@
-"""scripts/bench access: what a check of rights costs, how soon a revocation holds everywhere, and what wrong tokens cost.
+"""scripts/bench access: what a check of rights costs, how soon a revocation holds everywhere, what wrong tokens cost, and the
+audit log (bench_audit.py).
 
 Reads without a token and registrations are measured beside the release before, as scripts/bench released does."""
 import http.client
 import os
 import time
 
+import bench_audit
 import bench_released
 import procfs
 from bench_foresight import run
@@ -47,12 +49,14 @@ def lines(peer: Peer) -> int:
 def wrong_tokens(rows: Rows, peer: Peer) -> None:
     connection = http.client.HTTPConnection(peer.addr, PORT, timeout=30)
     good = peer.kith("token", "create", "pattern", "--role", "viewer").strip()
+    peer.kith("audit", "on")
     logged, mib, spent, begin = lines(peer), procfs.memory_mib(peer.pid, "Rss"), procfs.cpu_seconds(peer.pid), time.monotonic()
     for number in range(WRONG):
         if status(connection, "%s%08d" % (good[:-8], number)) != 403:
             raise Failed("a wrong token was taken")
     case, minutes = f"{WRONG:,} wrong tokens", 1 + int(time.monotonic() - begin) // 60
     rows.add(case, "lines of the log a minute", "", (lines(peer) - logged) / minutes, 1)
+    rows.add(case, "lines of the audit log a minute", "", peer.kith("audit", "export").count('"refused"') / minutes, 1)
     rows.add(case, "the daemon grows by", "MiB", procfs.memory_mib(peer.pid, "Rss") - mib, 1)
     rows.add(case, "its processor time for one", "us", 1e6 * (procfs.cpu_seconds(peer.pid) - spent) / WRONG)
     connection.close()
@@ -67,6 +71,7 @@ def access(rows: Rows, rounds: int) -> None:
         for _ in range(4 * rounds):
             revocation(rows, cluster)
         wrong_tokens(rows, cluster.peers[0])
+    bench_audit.audit(rows, rounds)
     for _ in range(rounds):
         bench_released.reads(rows)
         bench_released.registrations(rows)

@@ -23,7 +23,7 @@ LAYERS = {
 # Folders within a folder, lowest first: an include goes only to an earlier one. What lies beside them is above all.
 PARTS = {
     "gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
-    "control": ["catalog", "common", "secrets", "endpoints", "placement", "flags", "alerts", "host", "keys", "alerts", "bridges", "commands", "scaling", "healing", "bus", "requests", "access"],
+    "control": ["catalog", "common", "audit", "secrets", "endpoints", "placement", "flags", "alerts", "host", "keys", "alerts", "bridges", "commands", "scaling", "healing", "bus", "requests", "access"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.

@@ -43,6 +43,9 @@ const struct verb_group verb_groups[] = {
      {"login", "logout", "whoami", "can", "role list", "role show", "role apply", "role rm",
       "issuer list", "issuer apply", "issuer rm", "token create", "token list", "token revoke",
       "cluster init", "token new", "key new"}},
+    {"Who did what",
+     {"audit", "audit on", "audit off", "audit status", "audit verify", "audit export",
+      "audit heads", "audit residency"}},
     {"More", {NULL}},
 };
 const size_t verb_groups_n = sizeof(verb_groups) / sizeof(verb_groups[0]);

@@ -43,6 +43,9 @@ int kith_standby_new(struct kith *k)
     if (!args_texts(&k->args, FLAG_QUEUES, PUT_REALM_QUEUES_MAX, PUT_REALM_QUEUES_MAX_ITEMS,
                     &request.queues, &request.queues_n, &k->mem))
         return kith_usage(k, "--queues: up to %d names", PUT_REALM_QUEUES_MAX_ITEMS);
+    if (!args_texts(&k->args, FLAG_ROLES, PUT_REALM_ROLES_MAX, PUT_REALM_ROLES_MAX_ITEMS,
+                    &request.roles, &request.roles_n, &k->mem))
+        return kith_usage(k, "--roles: up to %d names", PUT_REALM_ROLES_MAX_ITEMS);
     request.third = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
     if (request.third.len > PUT_REALM_THIRD_MAX)
         return kith_usage(k, "--auto CLUSTER: as `kith bridges` shows it");

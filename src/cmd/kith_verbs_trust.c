@@ -1,4 +1,5 @@
 /* The verbs about whom a cluster trusts: bridges, roles, tokens and keys. */
+#include "cmd/kith_audit.h"
 #include "cmd/kith_verbs.h"
 
 static const struct verb verbs[] = {
@@ -30,12 +31,13 @@ static const struct verb verbs[] = {
     {"cluster place", "PLACE", 1, 1, 0, "say where this cluster is, such as EU/DE",
      "Signed with the cluster's keys, which are in the operator's folder: other clusters can rely on it.\n",
      kith_cluster_place},
-    {"standby new", "NAME CLUSTER", 2, 2, F(SERVICES) | F(KEYS) | F(QUEUES) | F(AUTO),
-     "have another cluster stand by for services, keys and queues of this one",
+    {"standby new", "NAME CLUSTER", 2, 2, F(SERVICES) | F(KEYS) | F(QUEUES) | F(ROLES) | F(AUTO),
+     "have another cluster stand by for services, keys, queues and roles",
      "It has to say `kith standby accept`, too. Then it has a copy of them, which nobody starts or changes there.\n",
      kith_standby_new},
     {"standby accept", "NAME CLUSTER", 2, 2, 0, "stand by for what that cluster calls so",
-     "That cluster says what is to run here after a takeover: accept it only from one that you trust with that.\n",
+     "That cluster says what is to run here after a takeover, and what the roles of the realm allow here: accept it only from one\n"
+     "that you trust with that.\n",
      kith_standby_accept},
     {"standby rm", "NAME", 1, 1, 0, "copy a realm no longer",
      "Where it runs it goes on. A copy stays, with its services stopped. Say it in both clusters.\n",
@@ -87,6 +89,35 @@ static const struct verb verbs[] = {
      kith_issuer_apply},
     {"issuer list", "", 0, 0, 0, "the issuers at which people can log in", NULL, kith_issuer_list},
     {"issuer rm", "NAME", 1, 1, F(ACK), "drop an issuer and its tokens", NULL, kith_issuer_rm},
+    {"audit on", "", 0, 0, F(SIZE) | F(AGE) | F(ALL) | F(ACK),
+     "have every host log each change and each refusal",
+     "Each host keeps its own lines: 1GiB of them for 90d, or as --size and --age say. With --all it also logs what programs\n"
+     "repeat to show that they live: renewals of sessions, reports of checks, figures.\n",
+     kith_audit_on},
+    {"audit off", "", 0, 0, F(ACK), "log nothing more; the lines that there are stay", NULL,
+     kith_audit_off},
+    {"audit status", "", 0, 0, 0, "whether the audit log is on, and how much is kept", NULL,
+     kith_audit_status},
+    {"audit verify", "[HOST | PATH [HEADS]]", 0, 2, 0, "name the first line that is not as it was",
+     "Of all hosts, or of one, against the signed heads that the others hold. With PATH no peer is asked: it is a data folder\n"
+     "or a file of `kith audit export` (- is standard input), and HEADS a file of `kith audit heads`. Exit status 0: all is good.\n",
+     kith_audit_verify},
+    {"audit export", "[HOST]", 0, 1, F(WHO) | F(OBJECT) | F(SINCE),
+     "print the logs as JSON lines, host after host",
+     "Without a filter they are exactly as the hosts keep them, and can be verified.\n",
+     kith_audit_export},
+    {"audit heads", "[HOST]", 0, 1, 0, "print the signed heads of the logs, to keep elsewhere",
+     NULL, kith_audit_heads},
+    {"audit residency", "[CLUSTER]", 0, 1, F(OBJECT) | F(SINCE),
+     "what left for other clusters, and what was held back",
+     "For each thing and cluster: by which rule, how often and how much, while the audit log was on.\n",
+     kith_audit_residency},
+    {"audit", "[HOST]", 0, 1, F(WHO) | F(OBJECT) | F(SINCE) | F(LIMIT),
+     "who changed what, and who was refused",
+     "Of all hosts, in order of time: the newest 100 lines, or those --since. It needs `kith audit on` first. With -o wide or\n"
+     "json it also shows the rule that decided and the trace id. Exit status 1: some host's lines are missing.\n"
+     "See also `kith audit` with on, off, status, verify, export, heads and residency.\n",
+     kith_audit},
     {"token new", "", 0, 0,
      F(FOUNDER) | F(KIND) | F(ROLE) | F(SEED) | F(EXPIRES) | F(OUT) | F(FORCE),
      "make a token to join with",

@@ -3,6 +3,7 @@
 #include "shell/clock.h"
 #include "shell/log.h"
 #include "shell/shell_host.h"
+#include "store/audit_files.h"
 #include "store/store.h"
 #include "store/store_backup.h"
 
@@ -84,11 +85,21 @@ static int load(struct event_start *s, struct daemon *d)
     return 0;
 }
 
+/* Files that cannot be read now are told of when the log is written. */
+static void load_audit(struct event_start *s, struct daemon *d)
+{
+    struct buf line = {0};
+    (void)audit_files_last(&line, arena_printf(&d->mem, "%s/" AUDIT_FILES_FOLDER, d->flags.data));
+    s->audit_last = arena_bytes(&d->mem, buf_bytes(&line));
+    buf_deinit(&line);
+}
+
 int kithd_start_load(struct event_start *s, struct daemon *d)
 {
     struct buf why = {0};
     if (load(s, d) != 0)
         return 1;
+    load_audit(s, d);
     if (d->flags.restore == NULL ||
         backup_read(d->flags.restore, &d->mem, &s->restored, &s->restored_n, &why) == 0)
         return 0;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "control/access/access_requests.h"
 #include "control/access/lost_tokens.h"
+#include "control/audit/audit.h"
 #include "control/bridges/bridges.h"
 #include "control/commands/stay.h"
 #include "control/control_internal.h"
@@ -22,6 +23,7 @@
 #include "control/host/rebind.h"
 #include "control/placement/rank.h"
 #include "control/placement/trial.h"
+#include "control/requests/audit_requests.h"
 #include "control/requests/request.h"
 
 struct control *control_new(const struct members *members)
@@ -30,6 +32,7 @@ struct control *control_new(const struct members *members)
 
     catalog_init(&c->context.catalog, members, &c->place.lost, &c->endpoints.lookups.changes);
     c->context.mesh = mesh_addresses_new();
+    c->context.audit = audit_new(members);
     c->context.deadline_us = c->context.keys_us = KITH_NEVER;
     return c;
 }
@@ -39,6 +42,7 @@ void control_free(struct control *c)
     if (!c)
         return;
     door_deinit(&c->door);
+    audit_free(c->context.audit);
     locals_deinit(&c->locals);
     place_deinit(&c->place);
     arrivals_deinit(&c->arrivals);
@@ -171,6 +175,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     bridges_start(&c->bridges, start);
     c->endpoints.lookups.ingress = start->ingress;
     door_start(c, t);
+    audit_start(x->audit, t, start);
     app_token_start(x, start);
     context_place(x, t);
     load_rows(c, t);
@@ -189,7 +194,8 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
 
 bool control_receive(struct control *c, struct turn *t, const struct incoming *in)
 {
-    return request_receive(c, t, in) || access_receive(&c->context, t, in);
+    return request_receive(c, t, in) || access_receive(&c->context, t, in) ||
+           audit_requests_receive(&c->reads, &c->context, t, in);
 }
 
 void control_confirm(struct control *c, struct turn *t, const struct incoming *in,
@@ -284,6 +290,8 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
         door_row(c, t, row);
     else if (row->table == TABLE_ID_BUS_HOLDER)
         bus_holders_row(&c->door.bus, &c->context, t, row);
+    else if (row->table == TABLE_ID_AUDIT || row->table == TABLE_ID_AUDIT_HEAD)
+        audit_row(c->context.audit, t, row);
     else if (row->table == TABLE_ID_REGISTRATION)
         registrations_row(&c->endpoints, &c->context, t,
                           row); /* nothing is placed or started because of it */

@@ -54,6 +54,9 @@ void control_sample(struct control *c, struct turn *t);
 /* EVENT_NOTIFIED, EVENT_MENDED: what was to be done about an alert. */
 void control_acted(struct control *c, struct turn *t, const struct event *e);
 void control_history_read(struct control *c, struct turn *t, const struct event_history_read *e);
+void control_audited(struct control *c, struct turn *t, const struct event_audited *e);
+/* The daemon was told to end. */
+void control_stop(struct control *c, struct turn *t);
 void control_backed_up(struct control *c, struct turn *t, const struct event_backed_up *e);
 void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e);
 /* EVENT_MESH: what it says is struct mesh_status. */

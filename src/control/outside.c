@@ -1,6 +1,8 @@
 /* What the world outside says, other clusters included, that concerns one part alone. */
+#include "control/audit/audit.h"
 #include "control/bridges/hearing.h"
 #include "control/control_internal.h"
+#include "control/requests/audit_requests.h"
 
 void control_exec_said(struct control *c, struct turn *t, const struct event_exec_said *e)
 {
@@ -23,6 +25,16 @@ void control_acted(struct control *c, struct turn *t, const struct event *e)
 void control_history_read(struct control *c, struct turn *t, const struct event_history_read *e)
 {
     figures_read(&c->reads, t, e);
+}
+
+void control_audited(struct control *c, struct turn *t, const struct event_audited *e)
+{
+    audit_requests_answered(&c->reads, &c->context, t, e);
+}
+
+void control_stop(struct control *c, struct turn *t)
+{
+    audit_stop(c->context.audit, t);
 }
 
 void control_backed_up(struct control *c, struct turn *t, const struct event_backed_up *e)

@@ -1,4 +1,5 @@
 /* In which order the parts decide, and when they do. */
+#include "control/audit/audit.h"
 #include "control/control_internal.h"
 #include "control/endpoints/failover.h"
 #include "control/host/host.h"
@@ -18,7 +19,7 @@ static void due(struct context *x, kith_time at_us)
     x->deadline_us = kith_time_min(x->deadline_us, at_us);
 }
 
-bool control_settle(struct control *c, struct turn *t)
+static bool decide(struct control *c, struct turn *t)
 {
     struct context *x = &c->context;
 
@@ -77,6 +78,14 @@ bool control_settle(struct control *c, struct turn *t)
     return true;
 }
 
+bool control_settle(struct control *c, struct turn *t)
+{
+    bool more = decide(c, t);
+
+    recording_finish(&c->door.recording, c->context.audit, t);
+    return audit_settle(c->context.audit, t) || more;
+}
+
 /* Most of the time it is another part's time that has come, and what would be decided is what was. */
 void control_time(struct control *c, struct turn *t)
 {
@@ -96,5 +105,6 @@ kith_time control_deadline(const struct control *c)
 
     if (x->dirty || x->dirty_elsewhere || x->keys_dirty || keyfeed_is_due(&c->store.keyfeed))
         return 0;
+    at_us = kith_time_min(at_us, audit_deadline(x->audit));
     return kith_time_min(at_us, lookups_deadline(&c->endpoints.lookups));
 }

@@ -55,8 +55,15 @@ void *ask_socket(const struct ask *a)
 
 uint64_t ask_send(struct ask *a, enum wire_kind kind, struct bytes payload, kith_time within_us)
 {
+    return ask_send_traced(a, kind, payload, within_us, &(struct ulid){{0}});
+}
+
+uint64_t ask_send_traced(struct ask *a, enum wire_kind kind, struct bytes payload,
+                         kith_time within_us, const struct ulid *trace)
+{
     struct envelope e = a->envelope;
 
+    e.trace = *trace;
     e.kind = (uint16_t)kind;
     e.flags = FRAME_READS;
     e.seq = e.correlation = a->envelope.seq + 1;

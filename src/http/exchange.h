@@ -145,6 +145,7 @@ struct exchange {
     struct route_match match;
     struct buf body;               /* of the request */
     struct bytes token;            /* that it came with; empty: none */
+    struct ulid trace;             /* the trace id of its traceparent; zero: none */
     const struct sockaddr *client; /* its address; NULL: not known */
     enum exchange_as as;
     struct key32 holder;         /* the hash of his token */

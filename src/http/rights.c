@@ -135,6 +135,7 @@ static void tell_peer(struct exchange *x, const struct authority_subject *who,
     says.who = who ? who->name : (struct bytes){0};
     says.accessor = who && who->token ? who->token->accessor : (struct bytes){0};
     says.more = hub->untold;
+    says.trace = x->trace;
     hub->untold = 0;
     if (wire_check(&access_decision_struct, &says, &err) !=
         0) /* a name that is too long to be one */

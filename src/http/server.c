@@ -179,10 +179,10 @@ static enum MHD_Result respond(struct visit *v)
 static uint64_t ask_for(const struct server *s, const struct exchange *x)
 {
     struct buf wrapped = {0};
+    bool wraps = rights_wrap(x, &wrapped);
     uint64_t number =
-        rights_wrap(x, &wrapped)
-            ? ask_send(s->config->ask, WIRE_BEARING, buf_bytes(&wrapped), x->within_us)
-            : ask_send(s->config->ask, x->ask, buf_bytes(&x->question), x->within_us);
+        ask_send_traced(s->config->ask, wraps ? WIRE_BEARING : x->ask,
+                        buf_bytes(wraps ? &wrapped : &x->question), x->within_us, &x->trace);
 
     buf_deinit(&wrapped);
     return number;

@@ -2,6 +2,7 @@
 #include "http/allowed_hosts.h"
 #include "http/server_internal.h"
 #include "http/session.h"
+#include "http/traceparent.h"
 #include "shell/listen.h"
 
 #include <gnutls/gnutls.h>
@@ -33,6 +34,7 @@ enum named {
     CONTENT_LENGTH,
     CONSUL_TOKEN,
     FETCH_SITE,
+    TRACEPARENT,
     TRANSFER_ENCODING,
     NAMED,
 };
@@ -55,6 +57,7 @@ static const struct {
     [CONTENT_LENGTH] = NAME(MHD_HTTP_HEADER_CONTENT_LENGTH),
     [CONSUL_TOKEN] = NAME("X-Consul-Token"),
     [FETCH_SITE] = NAME("Sec-Fetch-Site"),
+    [TRACEPARENT] = NAME("traceparent"),
     [TRANSFER_ENCODING] = NAME(MHD_HTTP_HEADER_TRANSFER_ENCODING),
 };
 
@@ -187,6 +190,8 @@ void server_read_head(struct visit *v, const char *method, const char *version)
     v->x.known = kept(v, h.said[IF_NONE_MATCH]);
     v->x.last_event = kept(v, h.said[LAST_EVENT_ID]);
     v->x.token = kept(v, token);
+    if (h.times[TRACEPARENT] == 1)
+        v->x.trace = traceparent_id(bytes_str(h.said[TRACEPARENT]));
     v->x.session = session(v, &h);
     v->x.secure =
         MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;

@@ -3,7 +3,7 @@ kith_native_deps = [kith_http_dep, kith_shell_dep, kith_store_dep, kith_spec_dep
 kith_native = static_library(
     'kith_native',
     files(
-        'access.c', 'alerts.c', 'native_ask.c', 'batches.c', 'change.c', 'changes.c', 'flags.c', 'flag_values.c', 'heals.c', 'history.c', 'look.c', 'message.c', 'metrics.c', 'metrics_json.c', 'native.c', 'pick.c',
+        'access.c', 'alerts.c', 'audit.c', 'native_ask.c', 'batches.c', 'change.c', 'changes.c', 'flags.c', 'flag_values.c', 'heals.c', 'history.c', 'look.c', 'message.c', 'metrics.c', 'metrics_json.c', 'native.c', 'pick.c',
         'native_routes.c', 'secrets.c', 'targets.c', 'verbs.c',
     ),
     include_directories: kith_inc,

@@ -102,6 +102,13 @@ void native_conflicts(struct exchange *x);
 void native_data(struct exchange *x);
 void native_secrets(struct exchange *x);
 void native_rotation(struct exchange *x);
+
+/* audit.c */
+void native_audit(struct exchange *x);
+void native_audit_heads(struct exchange *x);
+void native_audit_settings(struct exchange *x);
+void native_audit_on(struct exchange *x);
+void native_audit_off(struct exchange *x);
 void native_drop_secret(struct exchange *x);
 void native_residency(struct exchange *x);
 void native_bridges(struct exchange *x);

@@ -162,6 +162,7 @@ static void store_failed(struct peer *p, struct turn *t, uint64_t token)
 
 static void stop(struct peer *p, struct turn *t, bool leave, kith_time back_us)
 {
+    control_stop(p->control, t);
     if (!leave && (back_us == 0 || members_alive(p->members) <= 1)) {
         end_stop(&p->end); /* nobody would hear of it */
         return;
@@ -198,6 +199,17 @@ static void take_link(struct peer *p, struct turn *t, const struct event_link *l
 {
     gossip_link(p->gossip, t, link);
     control_link(p->control, link);
+}
+
+/* What was read out of this host's files. */
+static void take_read(struct peer *p, struct turn *t, const struct event *event)
+{
+    if (event->kind == EVENT_LOG_READ)
+        control_log_read(p->control, t, &event->log_read);
+    else if (event->kind == EVENT_HISTORY_READ)
+        control_history_read(p->control, t, &event->history_read);
+    else
+        control_audited(p->control, t, &event->audited);
 }
 
 static void dispatch(struct peer *p, struct turn *t, const struct event *event, struct effects *ret)
@@ -244,7 +256,9 @@ static void dispatch(struct peer *p, struct turn *t, const struct event *event, 
         control_sized(p->control, t, &event->sized);
         break;
     case EVENT_LOG_READ:
-        control_log_read(p->control, t, &event->log_read);
+    case EVENT_HISTORY_READ:
+    case EVENT_AUDITED:
+        take_read(p, t, event);
         break;
     case EVENT_ZONE_READ:
         control_zone_read(p->control, t, &event->zone_read);
@@ -258,9 +272,6 @@ static void dispatch(struct peer *p, struct turn *t, const struct event *event, 
     case EVENT_MENDED:
     case EVENT_NOTIFIED:
         control_acted(p->control, t, event);
-        break;
-    case EVENT_HISTORY_READ:
-        control_history_read(p->control, t, &event->history_read);
         break;
     case EVENT_LOOKUP_FAILED:
         control_lookup_failed(p->control, t);

@@ -1,6 +1,7 @@
 #include "shell/loop.h"
 #include "peer/peer.h"
 #include "shell/alerts/alert_sender.h"
+#include "shell/archivist.h"
 #include "shell/clock.h"
 #include "shell/counts.h"
 #include "shell/history/gossip_figures.h"
@@ -11,12 +12,10 @@
 #include "shell/shell_lookups.h"
 #include "shell/system_down.h"
 #include "shell/text_pages.h"
+#include "shell/unsent.h"
 #include "shell/writer.h"
-#include "store/file.h"
-#include <errno.h>
 #include <malloc.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -28,9 +27,9 @@ struct loop {
     struct host_sampler sampler;
     kith_time sampled_us;
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
-        mesh_item;
+        mesh_item, archivist_item;
     struct gossip_figures gossip;
-    zactor_t *streams, *alerts, *mesh; /* NULL: there was nothing for it yet */
+    zactor_t *streams, *alerts, *mesh, *archivist; /* NULL: there was nothing for it yet */
     struct ulid self, boot;
     kith_time due_us;   /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
     kith_time beat_us;  /* when readers of lookups are told next that all is well */
@@ -61,32 +60,22 @@ static void fail(struct loop *l)
     l->exit_code = 1;
 }
 
-/* DATA/unsent-TIME.txt, kept for people; what cannot be written is lost, and is said to be. */
-static void export_text(const struct loop *l, struct bytes text)
+/* For actors that are started by their first use. */
+static zactor_t *wait_for(struct loop *l, struct pollset_item *item, zactor_t *actor)
 {
-    struct buf path = {0};
-
-    buf_printf(&path, "%s/unsent-%lld.txt", l->parts->data,
-               (long long)(clock_wall_us() / KITH_SEC));
-    int r = file_write(buf_cstr(&path), text, 0600);
-    if (r == 0)
-        log_line(LOG_WARN_, "what this peer wrote before it was forgotten is in %s",
-                 buf_cstr(&path));
-    else
-        log_line(LOG_ERROR_, "cannot write %s: %s", buf_cstr(&path), strerror(-r));
-    buf_deinit(&path);
+    pollset_add(transport_set(l->transport), item, zsock_resolve(actor), /* tell= */ NULL,
+                /* arg= */ NULL);
+    return actor;
 }
 
 /* Byte streams have a thread from their first use on. */
 static void give_stream_actor(struct loop *l, const struct effect *e)
 {
     const struct loop_parts *parts = l->parts;
-    if (l->streams == NULL) {
-        l->streams = stream_actor_new(parts->streams, transport_context(l->transport),
-                                      transport_keys(l->transport), &l->self, &l->boot);
-        pollset_add(transport_set(l->transport), &l->streams_item, zsock_resolve(l->streams),
-                    /* tell= */ NULL, /* arg= */ NULL);
-    }
+    if (l->streams == NULL)
+        l->streams = wait_for(l, &l->streams_item,
+                              stream_actor_new(parts->streams, transport_context(l->transport),
+                                               transport_keys(l->transport), &l->self, &l->boot));
     give(l->streams, &l->streams_item, e);
 }
 
@@ -100,21 +89,23 @@ static void stream(struct loop *l, const struct effect *e)
 /* Nobody may ever do anything about an alert: then there is no such thread. */
 static void notify(struct loop *l, const struct effect *e)
 {
-    if (l->alerts == NULL) {
-        l->alerts = alert_sender_new(l->parts->mender);
-        pollset_add(transport_set(l->transport), &l->alerts_item, zsock_resolve(l->alerts),
-                    /* tell= */ NULL, /* arg= */ NULL);
-    }
+    if (l->alerts == NULL)
+        l->alerts = wait_for(l, &l->alerts_item, alert_sender_new(l->parts->mender));
     give(l->alerts, &l->alerts_item, e);
+}
+
+/* The audit log has a thread from its first use on. */
+static void give_archivist(struct loop *l, const struct effect *e)
+{
+    if (l->archivist == NULL)
+        l->archivist = wait_for(l, &l->archivist_item, archivist_new(l->parts->data));
+    give(l->archivist, &l->archivist_item, e);
 }
 
 static void start_mesh(struct loop *l)
 {
-    if (l->mesh != NULL)
-        return;
-    l->mesh = mesh_actor_new(l->parts->mesh);
-    pollset_add(transport_set(l->transport), &l->mesh_item, zsock_resolve(l->mesh),
-                /* tell= */ NULL, /* arg= */ NULL);
+    if (l->mesh == NULL)
+        l->mesh = wait_for(l, &l->mesh_item, mesh_actor_new(l->parts->mesh));
 }
 
 /* It is told all from the first time on: whoever begins to use it has all told again (mesh_use.h). */
@@ -197,6 +188,9 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_READ_HISTORY:
         give(l->parts->recorder, &l->recorder, e);
         break;
+    case EFFECT_AUDIT:
+        give_archivist(l, e);
+        break;
     case EFFECT_NOTIFY:
     case EFFECT_MEND:
         notify(l, e);
@@ -221,7 +215,7 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
         l->counts_wanted = true;
         break;
     case EFFECT_EXPORT:
-        export_text(l, e->export_text);
+        unsent_write(l->parts->data, e->export_text);
         break;
     case EFFECT_EXIT:
         l->ended = true;
@@ -432,6 +426,7 @@ static void turn(struct loop *l)
     take_reports(l, l->parts->recorder, &l->recorder);
     take_reports(l, l->alerts, &l->alerts_item);
     take_reports(l, l->mesh, &l->mesh_item);
+    take_reports(l, l->archivist, &l->archivist_item);
     if (pollset_ready(&l->signal) != 0)
         take_signals(l);
     tell_sample(l);
@@ -466,6 +461,7 @@ static void wait_for_none(struct loop *l)
     pollset_remove(&l->recorder);
     pollset_remove(&l->alerts_item);
     pollset_remove(&l->mesh_item);
+    pollset_remove(&l->archivist_item);
 }
 
 int loop_run(const struct loop_parts *parts, const struct event_start *start)
@@ -490,6 +486,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     wait_for_none(&l);
     mail_stop(&l.streams);
     mail_stop(&l.alerts);
+    mail_stop(&l.archivist);
     if (!l.stays && l.exit_code != LOOP_AGAIN)
         mesh_actor_leave(l.mesh);
     mail_stop(&l.mesh);

@@ -249,6 +249,14 @@ static bool exit_daemon(struct site *s, bool again, kith_time now_us)
     return true;
 }
 
+static void execute_check(struct site *s, const struct effect_check *e, kith_time now_us)
+{
+    if (ulid_is_zero(&e->instance))
+        reach_port(s->w, s->index, e, s->run, now_us);
+    else
+        sim_procs_check(s->procs, e, s->run, now_us);
+}
+
 /* Executes one effect. True: the daemon is gone. */
 static bool execute(struct site *s, const struct effect *e, kith_time now_us)
 {
@@ -288,10 +296,7 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
         sim_procs_clean(s->procs, &e->clean);
         break;
     case EFFECT_CHECK:
-        if (ulid_is_zero(&e->check.instance))
-            reach_port(s->w, s->index, &e->check, s->run, now_us);
-        else
-            sim_procs_check(s->procs, &e->check, s->run, now_us);
+        execute_check(s, &e->check, now_us);
         break;
     case EFFECT_READ_LOG:
         execute_log_read(s, &e->read_log, now_us);
@@ -318,6 +323,7 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_FILES:   /* nobody reads any, */
     case EFFECT_SIZE:    /* or writes */
     case EFFECT_READ_HISTORY:
+    case EFFECT_AUDIT:
     case EFFECT_EXEC:
     case EFFECT_LOOKUP: /* no applications there */
     case EFFECT_MESH_TRUST:

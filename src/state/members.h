@@ -58,6 +58,7 @@ struct members;
 #define FEATURE_BUS      3 /* messages, ${messages.WHAT} */
 #define FEATURE_SECRETS  3 /* secrets, tables secret and sealing_key */
 #define FEATURE_ROLES    3 /* tables role, token, login, app_token and bus_holder, ${token} */
+#define FEATURE_AUDIT    3 /* tables audit and audit_head, message get_audit */
 #define FEATURE_HEALTH   3 /* startup, liveness, on_loss, message get_health, table past_edges */
 #define FEATURE_ROTATION 3 /* new keys of ring and issuer, tables rotation and rotated */
 #define FEATURE_REALMS   3 /* table realm */

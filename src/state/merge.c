@@ -3,6 +3,7 @@
 #include "state/hash.h"
 #include "state/table.h"
 #include "wire/gen/access.h"
+#include "wire/gen/audit.h"
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/graph.h"
@@ -63,6 +64,8 @@ static const struct table_law laws[] = {
     [TABLE_ID_BRIDGE] = {&bridge_row_struct, RULE_MAJOR, false, 1, 64},
     [TABLE_ID_REMOTE] = {&remote_service_struct, RULE_STAMP, false, 1, STATE_KEY_MAX},
     [TABLE_ID_REALM] = {&realm_row_struct, RULE_MAJOR, false, 1, 64},
+    [TABLE_ID_AUDIT] = {&audit_settings_struct, RULE_STAMP, false, 1, 32},
+    [TABLE_ID_AUDIT_HEAD] = {&audit_head_row_struct, RULE_OWN, false, 16, 16},
     [TABLE_ID_ROLE] = {&role_row_struct, RULE_MAJOR, false, 1, ROLE_ROW_NAME_MAX},
     [TABLE_ID_TOKEN] = {&token_row_struct, RULE_MAJOR, false, 32, 32},
     [TABLE_ID_BUS_HOLDER] = {&bus_holder_row_struct, RULE_STAMP, false, 32, 32},

@@ -70,6 +70,23 @@ int file_sync_folder_of(const char *path)
     return r;
 }
 
+int file_append(const char *path, struct bytes content, mode_t mode)
+{
+    int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, mode);
+
+    if (fd < 0)
+        return -errno;
+    off_t before = lseek(fd, 0, SEEK_END);
+    int r = before < 0 ? -errno : write_all(fd, content);
+
+    if (!r && fdatasync(fd))
+        r = -errno;
+    if (r && before >= 0 && ftruncate(fd, before))
+        r = -errno;
+    close(fd);
+    return r || before ? r : file_sync_folder_of(path);
+}
+
 /* Writes a temporary file with the content, on disk when this returns 0. */
 static int write_beside(const char *temporary, struct bytes content, mode_t mode)
 {

@@ -19,6 +19,9 @@ int file_write(const char *path, struct bytes content, mode_t mode);
 /* The same, but never replaces: FILE_EXISTS. */
 int file_create(const char *path, struct bytes content, mode_t mode);
 
+/* Adds to a file, which is made if need be, synced. 0 or -errno; on an error it is as long as it was. */
+int file_append(const char *path, struct bytes content, mode_t mode);
+
 /* Gives a file that was synced its final name, in place of what has that name. 0 or -errno. */
 int file_replace(const char *temporary, const char *path);
 

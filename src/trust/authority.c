@@ -341,6 +341,27 @@ static bool is_question(enum wire_kind kind)
     }
 }
 
+/* Logs, who may do what, and questions. */
+static enum authority_verb verb_of_rest(enum wire_kind kind)
+{
+    switch (kind) {
+    case WIRE_GET_LOGS:
+    case WIRE_GET_AUDIT:
+    case WIRE_GET_AUDIT_HEADS:
+    case WIRE_GET_AUDIT_SETTINGS:
+        return AUTHORITY_LOGS;
+    case WIRE_PUT_ROLES:
+    case WIRE_DROP_ROLE:
+    case WIRE_PUT_TOKEN:
+    case WIRE_REVOKE_TOKEN:
+    case WIRE_PUT_LOGIN:
+    case WIRE_PUT_AUDIT_SETTINGS:
+        return AUTHORITY_CHANGE;
+    default:
+        return is_question(kind) ? AUTHORITY_READ : AUTHORITY_NOTHING;
+    }
+}
+
 static enum authority_verb verb_of(enum wire_kind kind)
 {
     switch (kind) {
@@ -350,8 +371,6 @@ static enum authority_verb verb_of(enum wire_kind kind)
         return AUTHORITY_HELLO;
     case WIRE_FORWARD:
         return AUTHORITY_FORWARD;
-    case WIRE_GET_LOGS:
-        return AUTHORITY_LOGS;
     case WIRE_APPLY:
     case WIRE_SUBMIT_BATCH:
     case WIRE_EXEC:
@@ -371,11 +390,6 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_PUT_SECRET: /* it decides what programs are started with */
     case WIRE_DROP_SECRET:
         return AUTHORITY_APPLY;
-    case WIRE_PUT_ROLES:
-    case WIRE_DROP_ROLE:
-    case WIRE_PUT_TOKEN:
-    case WIRE_REVOKE_TOKEN:
-    case WIRE_PUT_LOGIN:
     case WIRE_CHANGE:
     case WIRE_MARK_ALERT:
     case WIRE_PUT_FLAGS:
@@ -418,7 +432,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_UNSUBSCRIBE:
         return AUTHORITY_SUBSCRIBE;
     default:
-        return is_question(kind) ? AUTHORITY_READ : AUTHORITY_NOTHING;
+        return verb_of_rest(kind);
     }
 }
 

@@ -48,6 +48,7 @@ static const struct column realm_items[] = {
     {.name = "services", .title = "SERVICES", .field = "services"},
     {.name = "keys", .title = "KEYS", .field = "keys"},
     {.name = "queues", .title = "QUEUES", .field = "queues"},
+    {.name = "roles", .title = "ROLES", .wide = true, .field = "roles"},
     {.name = "why", .title = "WHY", .field = "why"},
     {.name = "auto", .title = "VOTES, TOO", .wide = true, .field = "third"},
     {.name = "drill", .title = "DRILL", .wide = true, .field = "drill"},

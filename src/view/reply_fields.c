@@ -3,6 +3,7 @@
 #include "base/duration.h"
 #include "view/access_fields.h"
 #include "view/alert_fields.h"
+#include "view/audit_fields.h"
 #include "view/batch_fields.h"
 #include "view/bridge_fields.h"
 #include "view/flag_fields.h"
@@ -384,6 +385,9 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_WHY, .columns = &why_columns, .text = "lines"},
     {.kind = WIRE_EVENTS, .list = "events", .columns = &event_columns},
     {.kind = WIRE_CONFLICT_LIST, .list = "conflicts", .columns = &conflict_columns},
+    {.kind = WIRE_AUDIT_SETTINGS, .columns = &audit_settings_columns},
+    {.kind = WIRE_AUDIT_VERDICTS, .list = "logs", .columns = &audit_verdict_columns},
+    {.kind = WIRE_RESIDENCY_REPORT, .list = "items", .columns = &residency_item_columns},
     {.kind = WIRE_ROTATION_INFO, .columns = &rotation_columns},
     {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
     {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},

@@ -34,9 +34,10 @@ enum effect_kind {
     EFFECT_READ_ZONE,    /* of this host's time zones: EVENT_ZONE_READ answers */
     EFFECT_FIGURES,      /* what is known here, for the history: answers EVENT_MEASURE */
     EFFECT_READ_HISTORY, /* out of this host's */
-    EFFECT_NOTIFY,       /* tell somebody outside of alerts: EVENT_NOTIFIED answers */
-    EFFECT_MEND,         /* a step of healing that is this host's own: EVENT_MENDED answers */
-    EFFECT_LOOKUP,       /* what applications of this host read about some services and members */
+    EFFECT_AUDIT,      /* add to the files of the audit log, or read them: EVENT_AUDITED answers */
+    EFFECT_NOTIFY,     /* tell somebody outside of alerts: EVENT_NOTIFIED answers */
+    EFFECT_MEND,       /* a step of healing that is this host's own: EVENT_MENDED answers */
+    EFFECT_LOOKUP,     /* what applications of this host read about some services and members */
     EFFECT_MESH_TRUST, /* whose certificates count in the mesh of this host; see proto/trust.toml */
     EFFECT_MESH_RELAY, /* calls between clusters; likewise */
     EFFECT_KEYS,       /* keys and sessions as they are now, for whoever shows them */
@@ -194,6 +195,16 @@ struct effect_figures {
 struct effect_read_history {
     uint64_t request;
     struct bytes question; /* struct get_history, encoded */
+};
+
+struct effect_audit {
+    struct bytes lines; /* all that are not known to be in the files; may be none */
+    struct bytes head;  /* the signed head of the last of them; empty: the files stay as they are */
+    uint64_t kept_from; /* a line says that files before this number go */
+    uint64_t size_bytes;   /* how much is to be kept, */
+    uint64_t age_ms;       /* and for how long; both 0: all */
+    uint64_t request;      /* 0: nobody reads */
+    struct bytes question; /* struct get_audit, encoded */
 };
 
 struct effect_notify {
@@ -419,6 +430,7 @@ struct effect {
         struct effect_exec exec;
         struct effect_figures figures;
         struct effect_read_history read_history;
+        struct effect_audit audit;
         struct effect_notify notify;
         struct effect_mend mend;
         struct effect_lookup lookup;

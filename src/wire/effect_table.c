@@ -166,6 +166,14 @@ static const struct wire_field effect_read_history_fields[] = {
 };
 TABLE(effect_read_history);
 
+static const struct wire_field effect_audit_fields[] = {
+    TABLE_FIELD(effect_audit, 1, lines, BYTES),    TABLE_FIELD(effect_audit, 2, head, STR),
+    TABLE_FIELD(effect_audit, 3, kept_from, U64),  TABLE_FIELD(effect_audit, 4, size_bytes, U64),
+    TABLE_FIELD(effect_audit, 5, age_ms, U64),     TABLE_FIELD(effect_audit, 6, request, U64),
+    TABLE_FIELD(effect_audit, 7, question, BYTES),
+};
+TABLE(effect_audit);
+
 static const struct wire_field effect_notify_fields[] = {
     TABLE_FIELD(effect_notify, 1, number, U64),
     TABLE_FIELD(effect_notify, 2, webhook, STR, .secret = true),
@@ -367,6 +375,7 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_FIGURES] = {"figures", &effect_figures_table},
     [EFFECT_EXEC] = {"exec", &effect_exec_table},
     [EFFECT_READ_HISTORY] = {"read-history", &effect_read_history_table},
+    [EFFECT_AUDIT] = {"audit", &effect_audit_table},
     [EFFECT_NOTIFY] = {"notify", &effect_notify_table},
     [EFFECT_MEND] = {"mend", &effect_mend_struct},
     [EFFECT_LOOKUP] = {"lookup", &effect_lookup_table},

@@ -43,6 +43,7 @@ static const struct wire_field event_start_fields[] = {
     TABLE_LIST(event_start, 22, interfaces, STR),
     TABLE_FIELD(event_start, 23, history, BOOL),
     TABLE_FIELD(event_start, 24, cluster_name, STR),
+    TABLE_FIELD(event_start, 40, audit_last, BYTES),
     TABLE_FIELD(event_start, 50, claims, STRUCT, .sub = &resources_struct),
 };
 TABLE(event_start);
@@ -163,6 +164,14 @@ static const struct wire_field event_history_read_fields[] = {
 };
 TABLE(event_history_read);
 
+static const struct wire_field event_audited_fields[] = {
+    TABLE_FIELD(event_audited, 1, filing, BOOL),   TABLE_FIELD(event_audited, 2, filed, U64),
+    TABLE_FIELD(event_audited, 3, kept_from, U64), TABLE_FIELD(event_audited, 4, why, STR),
+    TABLE_FIELD(event_audited, 5, request, U64),   TABLE_FIELD(event_audited, 6, answer, BYTES),
+    TABLE_FIELD(event_audited, 7, unread, STR),
+};
+TABLE(event_audited);
+
 static const struct wire_field event_sample_fields[] = {
     TABLE_FIELD(event_sample, 1, cpu_permille, U16),
     TABLE_FIELD(event_sample, 2, memory_permille, U16),
@@ -228,6 +237,7 @@ static const struct {
     [EVENT_MENDED] = {"mended", &event_mended_table},
     [EVENT_EXEC_SAID] = {"exec-said", &event_exec_said_table},
     [EVENT_HISTORY_READ] = {"history-read", &event_history_read_table},
+    [EVENT_AUDITED] = {"audited", &event_audited_table},
     [EVENT_LOOKUP_FAILED] = {"lookup-failed", &nothing_table},
     [EVENT_SAMPLE] = {"sample", &event_sample_table},
     [EVENT_COUNTED] = {"counted", &event_counted_table},

@@ -27,6 +27,7 @@ enum event_kind {
     EVENT_MEASURE,       /* a history is kept: what is known here is wanted, EFFECT_FIGURES */
     EVENT_EXEC_SAID,     /* answer to EFFECT_EXEC */
     EVENT_HISTORY_READ,  /* answer to EFFECT_READ_HISTORY */
+    EVENT_AUDITED,       /* answer to EFFECT_AUDIT */
     EVENT_NOTIFIED,      /* answer to EFFECT_NOTIFY */
     EVENT_LOOKUP_FAILED, /* what EFFECT_LOOKUP told could not be written: it is not shown */
     EVENT_SAMPLE,        /* how busy the host is, about once a second */
@@ -108,6 +109,7 @@ struct event_start {
     uint8_t sign_secret[64];
     struct bytes token;          /* struct token, encoded; len 0 when none was given */
     struct bytes version;        /* of the program, for people */
+    struct bytes audit_last;     /* the last line in the files of the audit log; empty: none */
     const struct bytes *records; /* every stored record, as it was stored */
     size_t records_n;
     const struct local_row *locals;
@@ -218,6 +220,16 @@ struct event_history_read {
     struct bytes why;    /* not empty: it could not be read */
 };
 
+struct event_audited {
+    bool filing;         /* the effect had a head */
+    uint64_t filed;      /* the lines up to this one are in the files; 0: it had none, or see why */
+    uint64_t kept_from;  /* files before this line are too old or too many; 0: none is */
+    struct bytes why;    /* not empty: the files could not be written */
+    uint64_t request;    /* as in the effect */
+    struct bytes answer; /* struct audit_page, encoded, */
+    struct bytes unread; /* or why there is none */
+};
+
 struct event_backed_up {
     uint64_t number;
     uint64_t bytes;   /* of the file */
@@ -263,6 +275,7 @@ struct event {
         struct event_exec_said exec_said;
         struct event_measure measure;
         struct event_history_read history_read;
+        struct event_audited audited;
         struct event_notified notified;
         struct event_mended mended;
         struct event_sample sample;

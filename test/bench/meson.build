@@ -20,6 +20,16 @@ executable(
 )
 
 executable(
+    'bench-audit',
+    'bench_audit.c',
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: [kith_store_dep],
+    build_by_default: false,
+)
+
+executable(
     'bench-access',
     'bench_access.c',
     include_directories: kith_inc,

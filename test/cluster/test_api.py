@@ -676,6 +676,19 @@ def roles_and_tokens(cluster):
     expect("so no login", call(peer, "POST", "/login", {"id_token": "a.b.c"})[0], 403)
 
 
+def the_audit_log_is_read_in_pages(cluster):
+    """It is turned on, has a line of that, and is turned off."""
+    peer = cluster.peers[0]
+    expect("too little", call(peer, "POST", "/audit/on?size_bytes=1")[0] // 100, 4)
+    expect("on", call(peer, "POST", "/audit/on?size_bytes=1000000")[0], 200)
+    expect("as kith shows it", get(peer, "/audit/status"), peer.ask("audit", "status"))
+    expect("off", call(peer, "POST", "/audit/off")[0], 200)
+    page = get(peer, "/audit?newest=1")
+    older = get(peer, "/audit?newest=1&" + page["next"])
+    expect("its lines", [line["verb"] for line in page["lines"] + older["lines"]], ["audit_off", "audit_on"])
+    expect("its head", get(peer, "/audit/heads").startswith("kith/audit/"), True)
+
+
 def a_batch_is_explained_and_undone(cluster):
     """A batch creates a service, which is renamed; both are in its blame, and the batch is undone."""
     peer = cluster.peers[0]
@@ -772,7 +785,7 @@ def main():
             sessions_are_listed_and_ended,
             alerts_are_listed_and_silenced,
             flags_are_put_and_read,
-            healing_is_switched_on_and_off, roles_and_tokens,
+            healing_is_switched_on_and_off, roles_and_tokens, the_audit_log_is_read_in_pages,
             a_batch_is_explained_and_undone,
             the_mesh_is_told,
             the_rest_of_the_document_was_asked,

@@ -163,9 +163,11 @@ def what_is_to_stay_is_withdrawn(sides):
     rules = os.path.join(sides.eu.folder, "rules.yaml")
     with open(rules, "w", encoding="ascii") as file:
         file.write("residency: people\nmatch: {services: [api]}\nstay: [EU]\n")
+    here.kith("audit", "on", "--ack", "all")
     here.kith("residency", rules)
     wait("it is withdrawn", lambda: addresses(there, "api@eu") is None, CHANGED_S)
     expect("and said", here.ask("bridge", "us")[0]["held"], ["api (people)"])
+    wait("and logged", lambda: "held" in here.kith("audit", "residency", "--object", "api"), 20)
     if "the residency rule people keeps it from us" not in why_not(here, "api@us")[0]:
         raise Failed(why_not(here, "api@us"))
     there.kith("cluster", "place", "US")
@@ -202,6 +204,17 @@ def realm(cluster):
     return cluster.peers[0].ask("standby", "shop")[0]
 
 
+def role_file(cluster, right):
+    path = os.path.join(cluster.folder, "roles.yaml")
+    with open(path, "w", encoding="ascii") as file:
+        file.write("".join("---\nrole: %s\nrules: [{may: %s, on: 'key:shop/*'}]\n" % (name, right) for name in ("shop-a", "shop-b")))
+    return path
+
+
+def roles(cluster):
+    return {role["name"]: role["rules"][0]["may"] for role in cluster.peers[0].ask("role", "list") if role["name"].startswith("shop-")}
+
+
 def a_cluster_takes_over(sides):
     """what one cluster stands by for starts there when a person says so, with all that was written, and stops in the other one"""
     eu, us = sides.eu.peers, sides.us.peers
@@ -210,18 +223,26 @@ def a_cluster_takes_over(sides):
         file.write(SHOP % sys.executable)
     eu[0].kith("apply", path)
     expect("a key", key(eu[0], "shop/a", "1")[0], 200)
+    eu[0].kith("role", "apply", role_file(sides.eu, "read"))
     us[1].kith("standby", "accept", "shop", "eu")
-    eu[1].kith("standby", "new", "shop", "us", "--services", "shop-*", "--keys", "shop/")
+    eu[1].kith("standby", "new", "shop", "us", "--services", "shop-*", "--keys", "shop/", "--roles", "shop-*")
     wait("both have the same", lambda: realm(sides.us)["equal"] and realm(sides.eu)["equal"], 20)
     wait("it runs", lambda: addresses(eu[0], "shop-web"), 20)
     expect("it does not run there", addresses(us[0], "shop-web"), [])
     if key(us[0], "shop/a", "2")[0] == 200 or "runs in eu" not in refused(sides.us, "scale", "shop-web", "2"):
         raise Failed("the copy was changed")
+    wait("the roles are there", lambda: roles(sides.us) == {"shop-a": "read", "shop-b": "read"}, 20)
+    if "belongs to the realm shop" not in refused(sides.us, "role", "rm", "shop-a"):
+        raise Failed("a copied role was changed")
+    eu[0].kith("role", "rm", "shop-b")
+    wait("one is removed there, too", lambda: roles(sides.us) == {"shop-a": "read"}, 20)
     us[1].kith("takeover", "shop", "--drill", "5m")
     wait("all of it runs beside", lambda: addresses(us[0], "drill-shop-web") and "all well" in realm(sides.us)["drill"], 20)
     us[0].kith("takeover", "shop", "--drill", "1s")
     for taker, other in ((sides.us, sides.eu), (sides.eu, sides.us)):
         expect("written last", key(other.peers[0], "shop/last", taker.peers[0].name)[0], 200)
+        right = "write" if taker is sides.us else "see"
+        other.peers[0].kith("role", "apply", role_file(other, right))
         if "the active one" not in refused(other, "takeover", "shop") or "answers" not in refused(taker, "takeover", "shop", "--lost"):
             raise Failed("it says something else")
         began = time.monotonic()
@@ -230,6 +251,7 @@ def a_cluster_takes_over(sides):
         print("taken over after %.1f s" % (time.monotonic() - began))
         expect("no longer here", addresses(other.peers[0], "shop-web"), [])
         expect("what was written last", key(taker.peers[0], "shop/last"), (200, taker.peers[0].name))
+        expect("and the roles", roles(taker), {"shop-a": right, "shop-b": right})
         wait("it is verified", lambda a=taker: a.peers[0].kith("verify", "shop", check=False).returncode == 0, 20)
     for cluster in (sides.us, sides.eu):
         cluster.peers[0].kith("standby", "rm", "shop")
@@ -268,6 +290,38 @@ def a_role_takes_some_of_it_away(sides):
     expect("what is held", eu.ask("bridge", "us")[0]["held"], ["api (its role)"])
     eu.kith("role", "rm", "bridge:us")
     wait("it is found again", lambda: addresses(us, "api@eu"), 20)
+
+
+def what_crossed_is_in_the_audit_log(sides):
+    """kith audit residency has what left and what was held back, of all gateways, with the rule for each"""
+    eu, us = sides.eu.peers, sides.us.peers
+    rules = os.path.join(sides.eu.folder, "rules.yaml")
+    with open(rules, "w", encoding="ascii") as file:
+        file.write("residency: home\nmatch: {keys: [app/config/x], topics: [orders.new]}\nstay: [EU/FR]\n")
+    eu[0].kith("residency", rules)
+    wait("the key stays", lambda: curl(url(us[0], "/v1/kv/app/config/x?raw&dc=eu"))[0] == 403, 20)
+    wanted = {("service:api", "left", "export"), ("service:api", "held", "residency people"),
+              ("service:shop-web", "left", "realm shop"), ("key:shop/a", "left", "realm shop"), ("role:shop-a", "left", "realm shop"),
+              ("key:app/config/x", "left", "export"), ("key:shop/a", "held", "not exported"),
+              ("key:app/config/x", "held", "residency home"), ("key:app/config/x", "held", "its role"),
+              ("topic:orders.new", "left", "export"), ("topic:orders.new", "held", "residency home")}
+
+    def missing():
+        eu[0].kith("publish", "orders.new", "one that stays")
+        curl(url(us[0], "/v1/kv/shop/a?raw&dc=eu"))
+        return wanted - {(i["object"], i["result"], i["rule"]) for i in eu[1].ask("audit", "residency", "us", "--since", "1h")}
+
+    reader = subprocess.Popen([sides.us.program("kith"), "-a", us[2].socket, "--timeout", "60s", "subscribe", "orders.*@eu"],
+                              stdout=subprocess.DEVNULL)
+    try:
+        wait("all of it is in the report", lambda: not missing(), 30)
+    except Failed as e:
+        raise Failed("%s: it lacks %s" % (e, missing())) from e
+    finally:
+        reader.kill()
+        reader.wait()
+    expect("of another cluster", eu[0].ask("audit", "residency", "mars"), [])
+    eu[0].kith("residency", os.devnull)
 
 
 def a_gateway_is_replaced(sides):
@@ -315,7 +369,7 @@ def main():
         us.wait_alive(20)
         return story(*on(Sides(eu, us), wrong_input_is_named, two_commands_join_two_clusters,
                          others_see_it_as_another_datacenter, changes_are_seen, a_service_exports_itself, what_is_to_stay_is_withdrawn,
-                         a_cluster_takes_over, keys_and_topics_cross, a_role_takes_some_of_it_away,
+                         a_cluster_takes_over, keys_and_topics_cross, a_role_takes_some_of_it_away, what_crossed_is_in_the_audit_log,
                          a_gateway_is_replaced, tokens_are_good_once, it_ends_on_both_sides))
 
 

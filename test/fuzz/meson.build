@@ -6,6 +6,7 @@ fuzz_targets += {'spec': [kith_spec_dep]}
 fuzz_targets += {'flags': [kith_spec_dep]}
 fuzz_targets += {'state': [kith_state_dep, state_rows_dep]}
 fuzz_targets += {'trust': [kith_trust_dep]}
+fuzz_targets += {'audit': [kith_trust_dep]}
 fuzz_targets += {'mesh': [kith_mesh_dep]}
 fuzz_targets += {'topic': [kith_gossip_dep]}
 fuzz_targets += {'http': [kith_consul_dep, kith_native_dep, kith_web_dep]}

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "control/access/quotas.h"
 #include "control/access/request_needs.h"
+#include "control/audit/audit.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
 #include "trust/access_text.h"
@@ -25,6 +26,7 @@ void door_deinit(struct door *d)
 {
     mem_free(d->who);
     subscriptions_deinit(&d->subscriptions);
+    recording_deinit(&d->recording);
 }
 
 void door_start(struct control *c, const struct turn *t)
@@ -71,7 +73,7 @@ static void log_bad_token(struct door *d, struct turn *t, const struct access_de
 static void door_decided(struct control *c, struct turn *t, const struct incoming *in,
                          const struct access_decision *says)
 {
-    (void)in;
+    recording_take(&c->door.recording, c->context.audit, t, in, says);
     if (says->allowed)
         return;
     c->context.counts.access_refused += 1 + says->more;
@@ -109,7 +111,7 @@ static void tell_verdict(const struct visit *v, const struct access_rule *needs,
 
     says.allowed = verdict->allowed;
     says.needs = needs;
-    says.needs_n = n < ACCESS_DECISION_NEEDS_MAX_ITEMS ? n : ACCESS_DECISION_NEEDS_MAX_ITEMS;
+    says.needs_n = n;
     says.role = verdict->role;
     says.rule = verdict->rule;
     door_decided(v->control, v->turn, v->in, &says);
@@ -240,6 +242,14 @@ static bool needs_to_write(const struct needs *n, const struct incoming *in)
     return i < n->count || authority_verb_of(in->envelope->kind) != AUTHORITY_KEYS;
 }
 
+static bool lacks_room(const struct visit *v)
+{
+    const struct audit *a = v->control->context.audit;
+    uint16_t kind = v->in->envelope->kind;
+
+    return audit_is_full(a) && recording_wants(a, kind) && kind != WIRE_PUT_AUDIT_SETTINGS;
+}
+
 static bool judge(const struct visit *v, struct needs *n, bool changes)
 {
     struct authority_verdict first = {.allowed = true}, verdict;
@@ -263,8 +273,15 @@ static bool judge(const struct visit *v, struct needs *n, bool changes)
 
     if (excess)
         return refuse(v, FAIL_CODE_REJECTED, excess, /* bad_token= */ false);
-    if (changes && needs_to_write(n, v->in))
-        tell_verdict(v, n->items, n->count, &first);
+    if (!changes || !needs_to_write(n, v->in))
+        return true;
+    if (lacks_room(v))
+        return refuse(
+            v, FAIL_CODE_NOT_READY,
+            "this peer cannot write its audit log, so it changes nothing: see its log, ask "
+            "another peer, or say `kith audit off`",
+            /* bad_token= */ false);
+    tell_verdict(v, n->items, n->count, &first);
     return true;
 }
 

@@ -9,9 +9,10 @@
  * To the parts behind the door the holder of a token is an operator of the token's name.
  *
  * door_decided() hears of every change that is let through, before it is done and in the same step, and of every
- * refusal, also of those that HTTP has decided by itself.
+ * refusal, also of those that HTTP has decided by itself. It tells the audit log (recording.h).
  */
 #include "control/access/bus_holders.h"
+#include "control/access/recording.h"
 #include "control/access/subscriptions.h"
 #include "state/turn.h"
 
@@ -26,7 +27,8 @@ struct door { /* a zeroed one is valid */
     struct envelope envelope; /* of the request in a bearing */
     struct subscriptions subscriptions;
     struct bus_holders bus;
-    bool suspends;      /* tokens of some instances (lost_tokens.h) */
+    bool suspends; /* tokens of some instances (lost_tokens.h) */
+    struct recording recording;
     kith_time quiet_us; /* until when nothing is logged */
     uint64_t unlogged;  /* bad tokens since the last line */
 };

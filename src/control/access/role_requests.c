@@ -1,5 +1,6 @@
 /* Roles are put, removed and listed. */
 #include "control/access/access_requests.h"
+#include "control/catalog/realm_rows.h"
 #include "control/common/reply.h"
 #include "trust/access_text.h"
 
@@ -47,10 +48,28 @@ static bool takes_last_grant(const struct access_ask *a, const struct role_chang
     return takes;
 }
 
+/* It would be overwritten by the next copy. True: the answer says so. */
+static bool is_copy(struct access_ask *a, struct bytes role)
+{
+    struct realm of;
+
+    if (!realm_rows_rest_role(a->turn->state, role, &of, &a->mem))
+        return false;
+    turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
+              "the role " BYTES_FMT " belongs to the realm " BYTES_FMT
+              ", which is not active here: change it in " BYTES_FMT ", or see `kith standby`",
+              BYTES_ARG(role), BYTES_ARG(of.name), BYTES_ARG(of.row.bridge));
+    return true;
+}
+
 /* False: they are refused, and the answer says so. */
 static bool write_changes(struct access_ask *a, const struct role_change *changes, uint32_t n,
                           bool force)
 {
+    for (uint32_t i = 0; i < n; i++) {
+        if (is_copy(a, changes[i].name))
+            return false;
+    }
     if ((!force || a->in->rights->token) && takes_last_grant(a, changes, n)) {
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
                   "this would take the right to grant from the last token that has it: give it to "

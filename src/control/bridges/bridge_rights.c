@@ -113,10 +113,10 @@ static bool is_in_realm(const struct question *q, const struct realm_row *r)
     switch (q->on.kind) {
     case OBJECT_KIND_SERVICE:
         return q->right <= ACCESS_RIGHT_RUN && realm_has(r, name) &&
-               may_leave_copy(name, none, q->of, &q->rules);
+               !may_leave_copy_rule(name, none, q->of, &q->rules).len;
     case OBJECT_KIND_KEY:
         return q->right <= ACCESS_RIGHT_WRITE && prefixes_match(r->keys, r->keys_n, name) &&
-               may_leave_copy(none, name, q->of, &q->rules);
+               !may_leave_copy_rule(none, name, q->of, &q->rules).len;
     case OBJECT_KIND_STREAM:
         return q->right <= ACCESS_RIGHT_WRITE && patterns_match(r->queues, r->queues_n, name) &&
                !may_leave_messages_rule(name, q->of, &q->rules).len;

@@ -3,8 +3,47 @@
 #include "control/bridges/bridges.h"
 #include "control/bridges/gateways.h"
 #include "control/bridges/imports.h"
+#include "control/bridges/may_leave.h"
 #include "control/bridges/residency.h"
 #include "control/common/context.h"
+#include "state/hash.h"
+
+static uint32_t add_held(struct outflow_item *list, uint32_t n, const char *kind,
+                         const struct bytes *names, uint32_t names_n, const struct bridge *to,
+                         const struct residency_row *rules)
+{
+    for (uint32_t i = 0; i < names_n; i++) {
+        list[n] = (struct outflow_item){
+            .kind = kind, .name = names[i], .rule = may_leave_messages_rule(names[i], to, rules)};
+        n += list[n].rule.len > 0;
+    }
+    return n;
+}
+
+/* Services, streams and queues that are exported, and that a rule keeps here. */
+static void tell_held(struct bridge_work *w, const struct context *c, const struct turn *t,
+                      const struct bridge *of, const struct residency_row *rules, struct arena *mem)
+{
+    const struct bridge_row *row = &of->row;
+    struct outflow_item *list =
+        arena_array(mem, w->exports.held_n + row->streams_n + row->queues_n, sizeof(*list));
+    uint64_t digest = 0;
+    uint32_t n = 0;
+
+    for (; n < w->exports.held_n; n++)
+        list[n] = (struct outflow_item){
+            .kind = "service", .name = w->exports.kept[n].service, .rule = w->exports.kept[n].rule};
+    n = add_held(list, n, "stream", row->streams, row->streams_n, of, rules);
+    n = add_held(list, n, "queue", row->queues, row->queues_n, of, rules);
+    for (uint32_t i = 0; i < n; i++) {
+        list[i].held = true;
+        digest += hash64_pair(list[i].name, list[i].rule);
+    }
+    if (!customs_is_due(&w->held, c, t, digest))
+        return;
+    for (uint32_t i = 0; i < n; i++)
+        customs_tell(c, t, of, list[i]);
+}
 
 void bridge_work_make(struct bridge_work *w, const struct endpoint_set *ep, const struct context *c,
                       const struct turn *t, const struct bridge *of)
@@ -15,6 +54,8 @@ void bridge_work_make(struct bridge_work *w, const struct endpoint_set *ep, cons
     residency_read(t, &rules, &mem);
     exports_make(&w->exports, ep, c, of, &rules);
     crossing_make(&w->crossing, t, of, &rules);
+    if (w->crossing.sends && customs_is_on(c))
+        tell_held(w, c, t, of, &rules, &mem);
     arena_deinit(&mem);
     w->revoked_n = revoked_own(t, w->revoked);
     w->made_us = t->now_us;

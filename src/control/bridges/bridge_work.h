@@ -3,6 +3,7 @@
 /* What there is to be had on both sides of a bridge: said once a second, compared, and asked for. */
 #include "control/bridges/bridge_links.h"
 #include "control/bridges/crossing.h"
+#include "control/bridges/customs.h"
 #include "control/bridges/exports.h"
 #include "control/bridges/revoked.h"
 #include "control/bridges/silence.h"
@@ -16,6 +17,7 @@ struct bridge_work {
     kith_time alone_us; /* no member is connected, since then; 0: one is */
     struct silence silence;
     struct crossing crossing;
+    struct customs_standing held;
     uint32_t free; /* as in bridge_state_row, of this cluster */
     bool calls;    /* services of this cluster call the other one's through gateways */
     struct ulid revoked[REVOKED_MAX];

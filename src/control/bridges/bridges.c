@@ -52,6 +52,7 @@ static bool is_told(enum table_id table)
     case TABLE_ID_ADMISSION: /* revocations */
     case TABLE_ID_CLUSTER:   /* residency */
     case TABLE_ID_ROLE:      /* of other clusters */
+    case TABLE_ID_AUDIT:     /* it is to have what is held back */
     case TABLE_ID_INTEREST:  /* what is wanted of their topics */
         return true;
     default:

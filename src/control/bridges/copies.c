@@ -1,19 +1,22 @@
 #include "control/bridges/copies.h"
 
 #include "base/mem.h"
+#include "control/bridges/customs.h"
 #include "control/bridges/may_leave.h"
 #include "control/bridges/residency.h"
 #include "control/catalog/patterns.h"
 #include "control/catalog/service_status.h"
 #include "control/common/context.h"
 #include "state/hash.h"
+#include "trust/access_text.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 /* In the order in which they are written: what a service needs before the service. */
-static const enum table_id tables[] = {TABLE_ID_KEY,   TABLE_ID_SPEC, TABLE_ID_VERSION,
-                                       TABLE_ID_COUNT, TABLE_ID_NAME, TABLE_ID_SERVICE};
+static const enum table_id tables[] = {TABLE_ID_KEY,     TABLE_ID_ROLE,  TABLE_ID_SPEC,
+                                       TABLE_ID_VERSION, TABLE_ID_COUNT, TABLE_ID_NAME,
+                                       TABLE_ID_SERVICE};
 #define TABLES (sizeof(tables) / sizeof(tables[0]))
 
 static size_t rank(enum table_id table)
@@ -107,42 +110,79 @@ static void settle(struct copies *s)
     s->count = n;
 }
 
-void copies_make(struct copies *ret, const struct context *c, const struct turn *t,
-                 const struct realm *of, const struct bridge *with)
-{
+/* One look at a realm. */
+struct survey {
+    struct copies *copies;
+    const struct context *context;
+    const struct turn *turn;
+    const struct bridge *with;
     struct residency_row rules;
+    bool tells; /* the audit log, of what is kept */
+};
+
+/* Whether it may go: `rule` is the one that keeps it. */
+static bool goes(const struct survey *v, const char *kind, struct bytes name, struct bytes rule)
+{
+    if (!rule.len)
+        return true;
+    v->copies->kept = true;
+    v->copies->kept_digest += hash64_pair(name, rule);
+    if (v->tells)
+        customs_tell(v->context, v->turn, v->with,
+                     (struct outflow_item){.kind = kind, .name = name, .rule = rule, .held = true});
+    return false;
+}
+
+static void survey(struct survey *v, const struct realm_row *of)
+{
+    const struct catalog *all = &v->context->catalog;
+    const struct state *state = v->turn->state;
+    const struct bytes none = {0};
     struct arena mem = {0};
     struct service *s;
 
-    residency_read(t, &rules, &mem);
-    ret->count = 0;
-    ret->kept = false;
-    ret->digest = 0;
-    memset(ret->sums, 0, sizeof(ret->sums));
-    SERVICES_FOREACH(s, &c->catalog)
+    residency_read(v->turn, &v->rules, &mem);
+    SERVICES_FOREACH(s, all)
     {
-        if (!s->known || !realm_has(&of->row, s->row.name) || service_is_alias(&c->catalog, s))
-            continue;
-        if (may_leave_copy(s->row.name, /* key= */ (struct bytes){0}, with, &rules))
-            add_service(ret, t, s);
-        else
-            ret->kept = true;
+        if (s->known && realm_has(of, s->row.name) && !service_is_alias(all, s) &&
+            goes(v, "service", s->row.name,
+                 may_leave_copy_rule(s->row.name, none, v->with, &v->rules)))
+            add_service(v->copies, v->turn, s);
     }
-    for (uint32_t i = 0; i < of->row.keys_n; i++) {
-        struct bytes prefix = of->row.keys[i];
-
-        for (const struct row *row = state_first(t->state, TABLE_ID_KEY, prefix); row;
-             row = state_next(t->state, row, prefix)) {
-            if (may_leave_copy(/* service= */ (struct bytes){0}, row->key, with, &rules))
-                add(ret, row);
-            else
-                ret->kept = true;
+    for (uint32_t i = 0; i < of->keys_n; i++) {
+        for (const struct row *row = state_first(state, TABLE_ID_KEY, of->keys[i]); row;
+             row = state_next(state, row, of->keys[i])) {
+            if (goes(v, "key", row->key, may_leave_copy_rule(none, row->key, v->with, &v->rules)))
+                add(v->copies, row);
         }
     }
-    for (uint32_t i = 0; i < of->row.queues_n; i++) /* these go another way: parcels.h */
-        ret->kept = ret->kept || may_leave_messages_rule(of->row.queues[i], with, &rules).len;
-    settle(ret);
+    for (struct row row = {0}; of->roles_n && state_walk(state, TABLE_ID_ROLE, &row);) {
+        if (realm_has_role(of, row.key))
+            add(v->copies, &row);
+    }
+    for (uint32_t i = 0; i < of->queues_n; i++) /* these go another way: parcels.h */
+        (void)goes(v, "queue", of->queues[i],
+                   may_leave_messages_rule(of->queues[i], v->with, &v->rules));
     arena_deinit(&mem);
+}
+
+void copies_make(struct copies *ret, const struct context *c, const struct turn *t,
+                 const struct realm *of, const struct bridge *with)
+{
+    *ret = (struct copies){.items = ret->items, .room = ret->room};
+    survey(&(struct survey){.copies = ret, .context = c, .turn = t, .with = with}, &of->row);
+    settle(ret);
+}
+
+void copies_tell_kept(const struct context *c, const struct turn *t, const struct realm *of,
+                      const struct bridge *with)
+{
+    struct copies unused = {0};
+
+    survey(
+        &(struct survey){.copies = &unused, .context = c, .turn = t, .with = with, .tells = true},
+        &of->row);
+    copies_deinit(&unused);
 }
 
 /* ---- what is told ---- */
@@ -282,11 +322,15 @@ static bool belongs(const struct context *c, const struct realm *of, const struc
     enum table_id table = (enum table_id)item->table;
     struct service_row service;
     struct name_row name;
+    struct role_row role;
     struct wire_error err;
     struct ulid id;
 
     if (table == TABLE_ID_KEY)
         return prefixes_match(of->row.keys, of->row.keys_n, item->key);
+    if (table == TABLE_ID_ROLE)
+        return realm_has_role(&of->row, item->key) && !access_check_role_name(item->key) &&
+               !role_row_decode(&role, item->value, mem, &err) && bytes_equal(role.name, item->key);
     if (table == TABLE_ID_NAME)
         return realm_has(&of->row, item->key) && !name_row_decode(&name, item->value, mem, &err) &&
                is_of_service(c, of, &name.service);
@@ -320,12 +364,14 @@ static void write(struct context *c, struct turn *t, const struct realm *of, enu
                          ? state_major(t->state, table, key) + 1
                          : 0;
 
+    if (table == TABLE_ID_ROLE) /* its major counts its removals */
+        major = state_major(t->state, table, key) + !value.len;
     if (is_unheard(t, of, table, key, value))
         (void)context_replace(c, t, table, key, value);
     else if (value.len)
         (void)context_put(c, t, table, key, value, major);
     else
-        (void)context_delete(c, t, table, key, /* major= */ 0);
+        (void)context_delete(c, t, table, key, table == TABLE_ID_ROLE ? major : 0);
 }
 
 static bool is_listed(const uint64_t *names, uint32_t n, uint64_t name)

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_COPIES_H
 #define KITH_CONTROL_COPIES_H
 /*
- * The rows that two clusters have alike, of one realm (realms.h): of its services all but where they run, and its keys.
- * Who wrote a row when is each cluster's own, so rows are compared by (table, key, value): a digest of all, one for
- * each of COPIES_PARTS by the hashes of (table, key), then the hashes themselves. So only what differs travels.
+ * The rows that two clusters have alike, of one realm (realms.h): of its services all but where they run, its keys and
+ * its roles. Who wrote a row when is each cluster's own, so rows are compared by (table, key, value): a digest of all,
+ * one for each of COPIES_PARTS by the hashes of (table, key), then the hashes themselves. So only what differs travels.
  *
  * What a residency rule keeps here belongs to no such set, on either way.
  */
@@ -24,7 +24,8 @@ struct copies {           /* a zeroed one is valid and empty */
     uint32_t count, room;
     uint64_t sums[COPIES_PARTS];
     uint64_t digest;
-    bool kept; /* a residency rule keeps some here */
+    bool kept;            /* a residency rule keeps some here */
+    uint64_t kept_digest; /* of which, and by which rules */
 };
 
 uint64_t copied_name(enum table_id table, struct bytes key);
@@ -34,6 +35,10 @@ void copies_deinit(struct copies *s);
 /* What there is now, in place of what was there. */
 void copies_make(struct copies *ret, const struct context *c, const struct turn *t,
                  const struct realm *of, const struct bridge *with);
+
+/* Tells the audit log what is kept here (customs.h). */
+void copies_tell_kept(const struct context *c, const struct turn *t, const struct realm *of,
+                      const struct bridge *with);
 
 /* For whoever has these sums: what differs; or the rows that it wants. In mem; *ret has the realm's name already. */
 void copies_answer(const struct copies *s, const struct bridge_copy_ask *ask,

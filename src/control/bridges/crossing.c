@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "control/bridges/bridge_rights.h"
 #include "control/bridges/bridges.h"
+#include "control/bridges/residency.h"
 #include "control/common/context.h"
 #include "state/hash.h"
 
@@ -168,7 +169,7 @@ static bool is_wanted(const struct crossing *x, const struct topic *topic)
 
     while (i < x->theirs_n && !pattern_match(&x->patterns[i], topic))
         i++;
-    return i < x->theirs_n && may_leave_topic(&x->out, topic);
+    return i < x->theirs_n;
 }
 
 static void flush(struct turn *t, const struct bridge_link *to, struct bridge_messages *says)
@@ -183,6 +184,35 @@ static void flush(struct turn *t, const struct bridge_link *to, struct bridge_me
     says->messages_n = 0;
 }
 
+/* For the audit log; it is read once for many messages. */
+struct border {
+    bool logged;
+    struct bridge to;
+    struct residency_row rules;
+};
+
+/* Whether a message that is wanted there may go. The audit log hears of those that may not. */
+static bool may_cross(const struct crossing *x, const struct context *c, const struct turn *t,
+                      const struct border *b, const struct topic_message *m,
+                      const struct topic *topic)
+{
+    bool leaves = may_leave_topic(&x->out, topic);
+
+    if (leaves &&
+        bridge_may(&c->rolebook, b->to.name, ACCESS_RIGHT_READ, OBJECT_KIND_TOPIC, m->topic))
+        return true;
+    if (b->logged)
+        customs_tell(
+            c, t, &b->to,
+            (struct outflow_item){.kind = "topic",
+                                  .name = m->topic,
+                                  .rule = leaves ? bytes_str(CUSTOMS_ROLE)
+                                                 : may_leave_topic_rule(topic, &b->to, &b->rules),
+                                  .held = true,
+                                  .bytes = m->payload.len});
+    return false;
+}
+
 static void send_by(struct crossing *x, struct context *c, struct turn *t,
                     const struct bridge_link *to, const struct topic_message *messages, uint32_t n)
 {
@@ -191,14 +221,18 @@ static void send_by(struct crossing *x, struct context *c, struct turn *t,
         arena_array(&mem, BRIDGE_MESSAGES_MESSAGES_MAX_ITEMS, sizeof(*list));
     struct bridge_messages says = {.messages = list};
     struct topic topic;
+    struct border border = {0};
     size_t bytes = 0;
 
+    border.logged = customs_is_on(c) && bridge_rows_find(t, bytes_str(to->name), &border.to, &mem);
+    border.to.name = bytes_str(to->name);
+    if (border.logged)
+        residency_read(t, &border.rules, &mem);
     for (uint32_t i = 0; i < n; i++) {
         uint32_t cost = (uint32_t)(messages[i].topic.len + messages[i].payload.len) + OVERHEAD;
 
         if (topic_split(&topic, messages[i].topic) || !is_wanted(x, &topic) ||
-            !bridge_may(&c->rolebook, bytes_str(to->name), ACCESS_RIGHT_READ, OBJECT_KIND_TOPIC,
-                        messages[i].topic))
+            !may_cross(x, c, t, &border, &messages[i], &topic))
             continue;
         if (!has_room(x, &messages[i], cost, t->now_us)) {
             c->counts.topics_dropped++;
@@ -212,6 +246,11 @@ static void send_by(struct crossing *x, struct context *c, struct turn *t,
         bytes += cost;
         list[says.messages_n++] = messages[i];
         c->counts.topics_out++;
+        customs_tell(c, t, &border.to,
+                     (struct outflow_item){.kind = "topic",
+                                           .name = messages[i].topic,
+                                           .rule = bytes_str("export"),
+                                           .bytes = messages[i].payload.len});
     }
     flush(t, to, &says);
     arena_deinit(&mem);

@@ -1,6 +1,7 @@
 #include "control/bridges/exports.h"
 
 #include "control/bridges/bridge_rights.h"
+#include "control/bridges/customs.h"
 #include "control/bridges/may_leave.h"
 #include "control/common/context.h"
 #include "control/endpoints/endpoint_set.h"
@@ -171,6 +172,8 @@ static void add(struct exports *ret, const struct leaving *l, const struct servi
 
 static void keep(struct exports *ret, struct bytes name, struct bytes rule)
 {
+    ret->kept[ret->held_n] =
+        (struct export_kept){arena_bytes(&ret->mem, name), arena_bytes(&ret->mem, rule)};
     ret->held[ret->held_n++] = bytes_str(
         arena_printf(&ret->mem, BYTES_FMT " (" BYTES_FMT ")", BYTES_ARG(name), BYTES_ARG(rule)));
 }
@@ -188,6 +191,7 @@ void exports_make(struct exports *ret, const struct endpoint_set *ep, const stru
     gather(ep, c, b, &names);
     ret->items = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->items));
     ret->held = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->held));
+    ret->kept = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->kept));
     TREE_FOREACH (n, changed_names, &names.names) {
         const struct service_spec *spec = spec_of(c, n->name);
         const struct leaving *l = may_leave(n->name, spec, b, rules, &rule, &scratch);
@@ -200,7 +204,7 @@ void exports_make(struct exports *ret, const struct endpoint_set *ep, const stru
             bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
             add(ret, l, spec, &s);
         else if (is_there)
-            keep(ret, n->name, bytes_str("its role"));
+            keep(ret, n->name, bytes_str(CUSTOMS_ROLE));
         else if (rule.len)
             keep(ret, n->name, rule);
         arena_reset(&scratch);

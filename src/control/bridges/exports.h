@@ -28,6 +28,9 @@ struct exports { /* a zeroed one is valid and empty */
     struct export *items; /* in order of name */
     struct bytes
         *held; /* SERVICE (RULE): exported, and kept by that residency rule, or by `its role` */
+    struct export_kept { /* the same, in its parts */
+        struct bytes service, rule;
+    } * kept;
     uint32_t items_n, held_n;
     uint64_t digest;
 };

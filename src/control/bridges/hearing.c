@@ -47,6 +47,12 @@ static void answer(struct bridges *b, const struct endpoint_set *ep, const struc
         if (b->stale || !w->made_us)
             bridge_work_make(w, ep, c, t, &of);
         exports_answer(&w->exports, &asks, &says, &mem);
+        for (uint32_t i = 0; i < says.items_n; i++)
+            customs_tell(c, t, &of,
+                         (struct outflow_item){.kind = "service",
+                                               .name = says.items[i].name,
+                                               .rule = bytes_str("export"),
+                                               .bytes = says.items[i].row.len});
         bridge_told_encode(&out, &says);
         bridge_link_send(t, k, WIRE_BRIDGE_TOLD, &out);
         buf_deinit(&out);

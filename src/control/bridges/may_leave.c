@@ -71,8 +71,8 @@ const struct leaving *may_leave(struct bytes service, const struct service_spec 
     return l;
 }
 
-bool may_leave_copy(struct bytes service, struct bytes key, const struct bridge *to,
-                    const struct residency_row *rules)
+struct bytes may_leave_copy_rule(struct bytes service, struct bytes key, const struct bridge *to,
+                                 const struct residency_row *rules)
 {
     for (uint32_t i = 0; i < rules->rules_n; i++) {
         const struct residency_rule *rule = &rules->rules[i];
@@ -80,9 +80,9 @@ bool may_leave_copy(struct bytes service, struct bytes key, const struct bridge 
                                  : prefixes_match(rule->keys, rule->keys_n, key);
 
         if (about && !lets_go(rule, to->row.place))
-            return false;
+            return rule->name;
     }
-    return true;
+    return (struct bytes){0};
 }
 
 struct bytes leaving_service(const struct leaving *l)
@@ -94,7 +94,7 @@ bool may_leave_key(struct bytes key, const struct bridge *to, const struct resid
 {
     return prefixes_match(to->row.keys, to->row.keys_n, key) &&
            !bytes_starts(key, bytes_str(REALM_DRILL_KEYS)) &&
-           may_leave_copy(/* service= */ (struct bytes){0}, key, to, rules);
+           !may_leave_copy_rule(/* service= */ (struct bytes){0}, key, to, rules).len;
 }
 
 /* Streams and queues share their names, so a rule holds whichever of the two it calls one. */
@@ -160,4 +160,20 @@ static bool any_match(const struct pattern *list, uint32_t n, const struct topic
 bool may_leave_topic(const struct leaving_topics *l, const struct topic *topic)
 {
     return any_match(l->out, l->out_n, topic) && !any_match(l->kept, l->kept_n, topic);
+}
+
+struct bytes may_leave_topic_rule(const struct topic *topic, const struct bridge *to,
+                                  const struct residency_row *rules)
+{
+    struct pattern pattern;
+
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        const struct residency_rule *rule = &rules->rules[i];
+
+        for (uint32_t k = 0; k < rule->topics_n && !lets_go(rule, to->row.place); k++) {
+            if (!pattern_parse(&pattern, rule->topics[k]) && pattern_match(&pattern, topic))
+                return rule->name;
+        }
+    }
+    return (struct bytes){0};
 }

@@ -20,9 +20,9 @@ const struct leaving *may_leave(struct bytes service, const struct service_spec 
                                 const struct bridge *to, const struct residency_row *rules,
                                 struct bytes *ret_rule, struct arena *mem);
 /* A copy of a service, or of a key, for a cluster that stands by for it (copies.h): it goes unless a residency rule
- * keeps it. */
-bool may_leave_copy(struct bytes service, struct bytes key, const struct bridge *to,
-                    const struct residency_row *rules);
+ * keeps it. Returns the name of that rule; empty: none does. */
+struct bytes may_leave_copy_rule(struct bytes service, struct bytes key, const struct bridge *to,
+                                 const struct residency_row *rules);
 /* Its own file exports it to that bridge. */
 bool may_leave_by_file(const struct service_spec *spec, struct bytes bridge);
 /* Keys that the other cluster may read. */
@@ -41,6 +41,9 @@ struct leaving_topics { /* a zeroed one lets nothing go */
 void may_leave_topics(const struct bridge *to, const struct residency_row *rules,
                       struct leaving_topics *ret, struct arena *mem);
 bool may_leave_topic(const struct leaving_topics *l, const struct topic *topic);
+/* The residency rule that keeps a topic from that cluster; empty: none does. */
+struct bytes may_leave_topic_rule(const struct topic *topic, const struct bridge *to,
+                                  const struct residency_row *rules);
 struct bytes leaving_service(const struct leaving *l);
 
 #endif

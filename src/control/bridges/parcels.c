@@ -120,6 +120,22 @@ void parcels_heard(struct bridges *b, const struct context *c, struct turn *t,
 
 /* ---- to the other cluster ---- */
 
+static void tell_customs(const struct context *c, const struct turn *t, const struct carried *x)
+{
+    bool of_realm = x->says.lane == PARCEL_LANE_STANDBY || x->says.lane == PARCEL_LANE_HANDOVER;
+
+    if (x->says.letters_n)
+        customs_tell(
+            c, t, &x->with,
+            (struct outflow_item){.kind = x->says.lane == PARCEL_LANE_STREAM ? "stream" : "queue",
+                                  .name = x->says.name,
+                                  .rule = bytes_str(of_realm       ? "realm"
+                                                    : x->says.home ? "export"
+                                                                   : "sent there"),
+                                  .count = x->says.letters_n,
+                                  .bytes = x->whole.len});
+}
+
 static enum parcel_verdict go_out(const struct bridges *b, const struct context *c, struct turn *t,
                                   const struct carried *x, bool passed)
 {
@@ -134,6 +150,7 @@ static enum parcel_verdict go_out(const struct bridges *b, const struct context 
     if (up) {
         buf_append(&out, x->whole.data, x->whole.len);
         bridge_link_send(t, up, WIRE_BRIDGE_PARCEL, &out);
+        tell_customs(c, t, x);
     } else if (!passed &&
                bridge_state_carrier(t, c->catalog.members, x->with.name, &c->self, &carrier)) {
         pass(c, t, &carrier, x, /* inward= */ false);

@@ -8,6 +8,7 @@
 #include "control/catalog/patterns.h"
 #include "control/common/context.h"
 #include "control/common/reply.h"
+#include "trust/access_text.h"
 
 static void finish(struct context *c, struct turn *t, const struct incoming *in,
                    const struct realm *of, const char *text)
@@ -70,11 +71,26 @@ static const char *overlap(const struct turn *t, const struct put_realm *request
         if (!both.len)
             both = common(patterns_match, request->queues, request->queues_n, other.row.queues,
                           other.row.queues_n);
+        if (!both.len)
+            both = common(patterns_match, request->roles, request->roles_n, other.row.roles,
+                          other.row.roles_n);
         if (both.len)
             return arena_printf(mem, BYTES_FMT " belongs to the realm " BYTES_FMT " already",
                                 BYTES_ARG(both), BYTES_ARG(other.name));
     }
     return NULL;
+}
+
+static bool is_for_copies(struct bytes roles)
+{
+    bool all = roles.len && roles.data[roles.len - 1] == '*';
+    struct bytes name = bytes_of(roles.data, roles.len - all);
+
+    if (bytes_starts(name, bytes_str(ROLEBOOK_BRIDGE)))
+        return false;
+    if (all)
+        return !name.len || rolebook_ready_made_named(name) || !access_check_role_name(name);
+    return !access_check_role_name(name) && !bytes_equal_str(name, ROLEBOOK_ANONYMOUS);
 }
 
 /* NULL: it can be. */
@@ -90,8 +106,9 @@ static const char *refusal(const struct context *c, const struct turn *t,
     if (!bridge_rows_find(t, request->bridge, &with, mem) || ulid_is_zero(&with.row.cluster))
         return arena_printf(mem, "there is no bridge " BYTES_FMT ": see `kith bridges`",
                             BYTES_ARG(request->bridge));
-    if (!request->stands_by && !request->services_n && !request->keys_n && !request->queues_n)
-        return "say of what: --services, --keys, --queues, or several of them";
+    if (!request->stands_by && !request->services_n && !request->keys_n && !request->queues_n &&
+        !request->roles_n)
+        return "say of what: --services, --keys, --queues, --roles, or several of them";
     for (uint32_t i = 0; i < request->keys_n; i++) {
         if (!request->keys[i].len)
             return "--keys: how keys begin, such as shop/";
@@ -102,6 +119,14 @@ static const char *refusal(const struct context *c, const struct turn *t,
                                 "--queues " BYTES_FMT ": write the whole name of a queue that "
                                 "was made in this cluster with `kith queue new`",
                                 BYTES_ARG(request->queues[i]));
+    }
+    for (uint32_t i = 0; i < request->roles_n; i++) {
+        if (!is_for_copies(request->roles[i]))
+            return arena_printf(mem,
+                                "--roles " BYTES_FMT ": write the name of a role that you have "
+                                "applied, or how such names begin and a *; anonymous and "
+                                "bridge:NAME are each cluster's own",
+                                BYTES_ARG(request->roles[i]));
     }
     if (request->third.len && request->stands_by)
         return "the other cluster says who votes: --auto belongs to `kith standby new` there";
@@ -168,6 +193,8 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
         of.row.keys_n = request.keys_n;
         of.row.queues = request.queues;
         of.row.queues_n = request.queues_n;
+        of.row.roles = request.roles;
+        of.row.roles_n = request.roles_n;
         of.row.armed = of.row.armed && bytes_equal(of.row.third, request.third);
         of.row.lapsed = of.row.lapsed && of.row.armed;
         of.row.third = request.third;
@@ -347,6 +374,8 @@ void realm_answer(struct turn *t, const struct incoming *in)
                 .keys_n = of.row.keys_n,
                 .queues = of.row.queues,
                 .queues_n = of.row.queues_n,
+                .roles = of.row.roles,
+                .roles_n = of.row.roles_n,
                 .why = !of.row.why.len && of.row.kept ? bytes_str(KEPT) : of.row.why,
                 .third = of.row.third,
                 .drill = drills_told(&of.row, &mem),

@@ -4,6 +4,8 @@
 #include "control/bridges/bridge_links.h"
 #include "control/common/context.h"
 
+#include <string.h>
+
 static void drop_wants(struct realm_work *w)
 {
     mem_free(w->want);
@@ -49,10 +51,34 @@ static void ask(struct realm_work *w, struct turn *t, const struct bridge_link *
     w->asked_us = t->now_us;
 }
 
-static void tell(struct turn *t, const struct bridge_link *to, const struct bridge_copy_told *says)
+/* What people call the thing that a row is about. */
+static struct outflow_item thing_of(const struct context *c, const struct copy_item *item)
+{
+    struct outflow_item ret = {.kind = "service", .name = item->key, .bytes = item->value.len};
+    struct ulid id;
+
+    if (item->table == TABLE_ID_KEY || item->table == TABLE_ID_ROLE) {
+        ret.kind = item->table == TABLE_ID_KEY ? "key" : "role";
+    } else if (item->table != TABLE_ID_NAME) {
+        memcpy(id.b, item->key.data, sizeof(id.b));
+        ret.name = catalog_get(&c->catalog, &id)->row.name;
+    }
+    return ret;
+}
+
+static void tell(const struct context *c, struct turn *t, const struct bridge *with,
+                 const struct bridge_link *to, const struct bridge_copy_told *says)
 {
     struct buf out = {0};
 
+    buf_printf(&out, "realm " BYTES_FMT, BYTES_ARG(says->realm));
+    for (uint32_t i = 0; i < says->items_n && customs_is_on(c); i++) {
+        struct outflow_item item = thing_of(c, &says->items[i]);
+
+        item.rule = buf_bytes(&out);
+        customs_tell(c, t, with, item);
+    }
+    buf_reset(&out);
     bridge_copy_told_encode(&out, says);
     bridge_link_send(t, to, WIRE_BRIDGE_COPY_TOLD, &out);
     buf_deinit(&out);
@@ -69,7 +95,9 @@ void realm_work_look(struct realm_work *w, const struct context *c, struct turn 
     w->copies = (struct copies){0};
     copies_make(&w->copies, c, t, of, with);
     if (push && w->made_us && copies_news(&before, &w->copies, &says, &mem))
-        tell(t, push, &says);
+        tell(c, t, with, push, &says);
+    if (push && customs_is_due(&w->held, c, t, w->copies.kept_digest) && w->copies.kept)
+        copies_tell_kept(c, t, of, with);
     copies_deinit(&before);
     arena_deinit(&mem);
     agreement_note(&w->agreement, w->copies.digest, t->now_us);
@@ -94,7 +122,7 @@ void realm_work_asked(struct context *c, struct turn *t, const struct bridge_lin
 
         copies_make(&now, c, t, &of, &with);
         copies_answer(&now, &asks, &says, &mem);
-        tell(t, from, &says);
+        tell(c, t, &with, from, &says);
         copies_deinit(&now);
     }
     arena_deinit(&mem);

@@ -7,6 +7,7 @@
 #include "control/bridges/agreement.h"
 #include "control/bridges/ballot.h"
 #include "control/bridges/copies.h"
+#include "control/bridges/customs.h"
 
 #define REALM_WORK_PATIENT (400 * KITH_MS) /* what differs is mostly on its way */
 #define REALM_WORK_AGAIN   (1 * KITH_SEC)
@@ -20,6 +21,7 @@ struct context;
 struct realm_work {
     struct bytes name; /* owned */
     struct copies copies;
+    struct customs_standing held;
     struct agreement agreement;
     bool stale;
     kith_time made_us; /* the copies; 0: never */

@@ -25,7 +25,8 @@ bool realms_is_about(enum table_id table)
 {
     return table == TABLE_ID_KEY || table == TABLE_ID_SERVICE || table == TABLE_ID_SPEC ||
            table == TABLE_ID_VERSION || table == TABLE_ID_COUNT || table == TABLE_ID_NAME ||
-           table == TABLE_ID_REALM || table == TABLE_ID_CLUSTER ||
+           table == TABLE_ID_ROLE || table == TABLE_ID_REALM || table == TABLE_ID_AUDIT ||
+           table == TABLE_ID_CLUSTER ||
            table == TABLE_ID_BRIDGE; /* residency: rules, and where the other one is */
 }
 
@@ -114,6 +115,19 @@ void realm_seize(struct realm_row *r, const struct turn *t)
     r->since_ms = now_ms;
 }
 
+/* The active one says what belongs to it. */
+static void take_contents(struct realm_row *r, const struct bridge_realm *says)
+{
+    r->services = says->services;
+    r->services_n = says->services_n;
+    r->keys = says->keys;
+    r->keys_n = says->keys_n;
+    r->queues = says->queues;
+    r->queues_n = says->queues_n;
+    r->roles = says->roles;
+    r->roles_n = says->roles_n;
+}
+
 /* The other side has a higher epoch: it became active, or made this one so. */
 static void follow(struct realm_work *w, struct context *c, struct turn *t, struct realm *of,
                    const struct bridge *with, const struct bridge_realm *says)
@@ -121,16 +135,11 @@ static void follow(struct realm_work *w, struct context *c, struct turn *t, stru
     struct realm_row *r = &of->row;
     bool first = r->epoch == 0;
 
-    r->services = says->services;
-    r->services_n = says->services_n;
-    r->keys = says->keys;
-    r->keys_n = says->keys_n;
-    r->queues = says->queues;
-    r->queues_n = says->queues_n;
+    take_contents(r, says);
     if (first && is_taken(w, c, t, of, with)) {
-        r->services_n = r->keys_n = r->queues_n = 0;
-        r->why = bytes_str("this cluster has services or keys of these names already: rename or "
-                           "remove them, so that they are not mixed up");
+        r->services_n = r->keys_n = r->queues_n = r->roles_n = 0;
+        r->why = bytes_str("this cluster has services, keys or roles of these names already: "
+                           "rename or remove them, so that they are not mixed up");
         return;
     }
     r->epoch = says->epoch;
@@ -161,12 +170,7 @@ static void hear(struct realm_work *w, struct context *c, struct turn *t, struct
         r->yields = r->yields || (says->wants && !r->kept);
         w->wanted_us = says->wants ? t->now_us : w->wanted_us;
     } else if (says->epoch == r->epoch && says->active) {
-        r->services = says->services;
-        r->services_n = says->services_n;
-        r->keys = says->keys;
-        r->keys_n = says->keys_n;
-        r->queues = says->queues;
-        r->queues_n = says->queues_n;
+        take_contents(r, says);
         r->fence = says->fence > r->fence ? says->fence : r->fence;
         learn_third(t, r, says, mem);
     }
@@ -282,6 +286,8 @@ static void say(struct realm_work *w, struct turn *t, const struct realm *of,
                                 .keys_n = of->row.keys_n,
                                 .queues = of->row.queues,
                                 .queues_n = of->row.queues_n,
+                                .roles = of->row.roles,
+                                .roles_n = of->row.roles_n,
                                 .digest = w->copies.digest,
                                 .count = w->copies.count,
                                 .kept = w->copies.kept,

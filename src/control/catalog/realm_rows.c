@@ -1,6 +1,7 @@
 #include "control/catalog/realm_rows.h"
 
 #include "control/catalog/patterns.h"
+#include "trust/rolebook.h"
 
 static bool read_row(const struct row *row, struct realm *ret, struct arena *mem)
 {
@@ -43,21 +44,41 @@ bool realm_has(const struct realm_row *r, struct bytes service)
     return patterns_match(r->services, r->services_n, service) && !realm_drills(r, service);
 }
 
+bool realm_has_role(const struct realm_row *r, struct bytes role)
+{
+    return patterns_match(r->roles, r->roles_n, role) &&
+           !bytes_equal_str(role, ROLEBOOK_ANONYMOUS) &&
+           !bytes_starts(role, bytes_str(ROLEBOOK_BRIDGE));
+}
+
 bool realm_is_here(const struct realm_row *r)
 {
     return r->active && !r->yields && !r->waits && !r->lapsed;
 }
 
-bool realm_rows_rest(const struct state *state, struct bytes service, struct realm *ret,
-                     struct arena *mem)
+static bool find_resting(const struct state *state,
+                         bool (*has)(const struct realm_row *, struct bytes), struct bytes name,
+                         struct realm *ret, struct arena *mem)
 {
     struct row row = {0};
 
     while (realm_rows_next(state, &row, ret, mem)) {
-        if (!realm_is_here(&ret->row) && realm_has(&ret->row, service))
+        if (!realm_is_here(&ret->row) && has(&ret->row, name))
             return true;
     }
     return false;
+}
+
+bool realm_rows_rest(const struct state *state, struct bytes service, struct realm *ret,
+                     struct arena *mem)
+{
+    return find_resting(state, realm_has, service, ret, mem);
+}
+
+bool realm_rows_rest_role(const struct state *state, struct bytes role, struct realm *ret,
+                          struct arena *mem)
+{
+    return find_resting(state, realm_has_role, role, ret, mem);
 }
 
 uint64_t realm_rows_fence(const struct state *state, struct bytes service)

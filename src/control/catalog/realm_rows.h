@@ -28,11 +28,17 @@ bool realm_rows_find(const struct state *state, struct bytes name, struct realm 
 /* One of its services; and one that runs in a drill in the place of one. */
 bool realm_has(const struct realm_row *r, struct bytes service);
 bool realm_drills(const struct realm_row *r, struct bytes service);
+/* One of its roles. What callers without a token and other clusters may do is for each cluster to say: `anonymous` and
+ * `bridge:NAME` are none. */
+bool realm_has_role(const struct realm_row *r, struct bytes role);
 /* Its services run in this cluster, and its keys are written here. */
 bool realm_is_here(const struct realm_row *r);
 /* The realm that a service rests for; false: it does not. */
 bool realm_rows_rest(const struct state *state, struct bytes service, struct realm *ret,
                      struct arena *mem);
+/* Likewise a role, which is not to be changed here. */
+bool realm_rows_rest_role(const struct state *state, struct bytes role, struct realm *ret,
+                          struct arena *mem);
 /* What is added to the fencing numbers of a service. */
 uint64_t realm_rows_fence(const struct state *state, struct bytes service);
 /* Likewise a key, or with `tree` any key that begins so. */

@@ -16,6 +16,8 @@
 #include "trust/keys.h"
 #include "trust/rolebook.h"
 
+struct audit;
+
 /* Instances that ended by themselves since healing last looked: they may be up again by then. */
 #define ENDS_MAX 64u
 struct ends {
@@ -26,6 +28,7 @@ struct ends {
 
 struct context {
     struct catalog catalog;
+    struct audit *audit;         /* who did what at this host (audit/audit.h) */
     struct mesh_addresses *mesh; /* at which services are reached here */
     struct key32 bus;            /* bus_keys_derive(), of this ring's secret; zero: not known yet */
     bool mesh_asked; /* something waits for one: whether the mesh is used is to be looked at now */

@@ -132,6 +132,7 @@ void reads_forwarded(struct reads *r, struct turn *t, const struct incoming *in)
         drop(r, k);
         if (answer.kind == WIRE_LOGS || answer.kind == WIRE_HISTORY_VALUES ||
             answer.kind == WIRE_EXEC_SAID || answer.kind == WIRE_HEALTH_REPORT ||
+            answer.kind == WIRE_AUDIT_PAGE || answer.kind == WIRE_AUDIT_HEADS ||
             answer.kind == WIRE_FAILED)
             reads_reply(t, &w, (enum wire_kind)answer.kind, answer.payload);
     }

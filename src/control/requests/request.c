@@ -21,6 +21,7 @@
 #include "control/keys/joining.h"
 #include "control/keys/session_list.h"
 #include "control/requests/answer.h"
+#include "control/requests/audit_requests.h"
 #include "control/requests/data.h"
 #include "control/requests/exec.h"
 #include "control/requests/explain.h"
@@ -49,21 +50,14 @@ static bool allowed(struct turn *t, const struct incoming *in, enum authority_ve
 /* What a change is about decides who may ask for it. */
 static bool change_allowed(struct turn *t, const struct incoming *in)
 {
-    enum authority_verb verb = AUTHORITY_CHANGE;
     struct arena mem = {0};
     struct change request;
     struct wire_error err;
-    bool ok = true;
+    bool halts =
+        !change_decode(&request, in->payload, &mem, &err) && request.kind == COMMAND_KIND_STOP_ALL;
 
-    if (!change_decode(&request, in->payload, &mem, &err)) {
-        if (request.kind == COMMAND_KIND_STOP_ALL)
-            verb = AUTHORITY_HALT;
-        ok = allowed(t, in, verb, request.service);
-    } else {
-        ok = allowed(t, in, verb, (struct bytes){0});
-    }
     arena_deinit(&mem);
-    return ok;
+    return allowed(t, in, halts ? AUTHORITY_HALT : AUTHORITY_CHANGE, (struct bytes){0});
 }
 
 /* What keys and sessions are asked for, by a client or by the peer that it asked. */
@@ -112,6 +106,8 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
             exec_ask(&c->reads, &c->context, t, &inner, /* forwarded= */ true);
         else if (request.kind == WIRE_GET_HISTORY)
             figures_get(&c->figures, &c->reads, &c->context, t, &inner, /* forwarded= */ true);
+        else if (request.kind == WIRE_GET_AUDIT || request.kind == WIRE_GET_AUDIT_HEADS)
+            audit_requests_forwarded(&c->reads, &c->context, t, &inner, request.kind);
         else if (request.kind == WIRE_GET_HEALTH)
             health_request_answer(c, t, &inner, /* forwarded= */ true);
         else if (request.kind == WIRE_PROBE_BRIDGE)

@@ -1,6 +1,7 @@
 unit_modules = [
     'access/door',
     'alerts/alerts', 'alerts/judge', 'alerts/wording',
+    'audit/audit',
     'bridges/gateways',
     'catalog/bus', 'catalog/catalog', 'catalog/mesh_addresses', 'catalog/slots_due', 'catalog/tags', 'catalog/values',
     'catalog/edge_history', 'catalog/edge_seeds', 'host/checking', 'host/host_needs', 'placement/impact', 'requests/score',

@@ -1,6 +1,8 @@
 /* Realms: what one cluster runs and another stands by for, in virtual time, 100 ms from each other. */
 #include "clusters.h"
 
+#include "wire/frame.h"
+#include "wire/gen/access.h"
 #include "wire/gen/alert.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/key.h"
@@ -573,6 +575,63 @@ static void only_the_difference_travels(void **state)
     clusters_free(w);
 }
 
+/* The answer's kind. */
+static uint32_t ask_about(struct clusters *w, unsigned at, enum wire_kind kind, const void *request)
+{
+    struct buf out = {0};
+
+    wire_encode(&out, frame_kind(kind)->type, request);
+    clusters_ask(w, at, kind, &out);
+    buf_deinit(&out);
+    return w->all[at].reply_kind;
+}
+
+static bool put_role(struct clusters *w, unsigned at, const char *name)
+{
+    struct role_row role = {.name = bytes_str(name)};
+
+    return ask_about(w, at, WIRE_PUT_ROLES, &(struct put_roles){.roles = &role, .roles_n = 1}) ==
+           WIRE_DONE;
+}
+
+static bool has_role(struct clusters *w, unsigned at, const char *name)
+{
+    return ask_about(w, at, WIRE_GET_ROLES, &(struct get_roles){bytes_str(name)}) == WIRE_ROLE_LIST;
+}
+
+static bool offer_roles(struct clusters *w, const char *pattern)
+{
+    struct bytes roles = bytes_str(pattern);
+    struct put_realm request = {bytes_str("people"), bytes_str("b"), .roles = &roles, .roles_n = 1};
+
+    return ask_about(w, A, WIRE_PUT_REALM, &request) == WIRE_DONE;
+}
+
+static void only_the_roles_of_the_realm_are_copied(void **state)
+{
+    struct clusters *w = begin(1);
+    struct put_realm accept = {bytes_str("people"), bytes_str("a"), .stands_by = true};
+
+    (void)state;
+    assert_true(put_role(w, A, "analyst") && put_role(w, A, "anonymous") && put_role(w, A, "ci"));
+    assert_true(put_role(w, B, "auditor"));
+    assert_false(offer_roles(w, "anonymous") || offer_roles(w, "admin") || offer_roles(w, "a*b") ||
+                 offer_roles(w, "bridge:a"));
+    assert_true(offer_roles(w, "a*"));
+    assert_int_equal(ask_about(w, B, WIRE_PUT_REALM, &accept), WIRE_DONE);
+    clusters_run(w, 3 * KITH_SEC);
+    assert_true(has_role(w, B, "auditor") &&
+                !has_role(w, B, "analyst")); /* its own is in the way */
+    assert_int_equal(
+        ask_about(w, B, WIRE_DROP_ROLE, &(struct drop_role){.name = bytes_str("auditor")}),
+        WIRE_DONE);
+    clusters_run(w, 5 * KITH_SEC);
+    assert_true(has_role(w, B, "analyst"));
+    assert_false(has_role(w, B, "anonymous") || has_role(w, B, "ci") || put_role(w, B, "analyst"));
+    assert_true(put_role(w, B, "anonymous"));
+    clusters_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -587,6 +646,7 @@ int main(void)
         cmocka_unit_test(who_has_no_whole_copy_cannot_take_over),
         cmocka_unit_test(little_is_lost),
         cmocka_unit_test(only_the_difference_travels),
+        cmocka_unit_test(only_the_roles_of_the_realm_are_copied),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

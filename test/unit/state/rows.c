@@ -4,6 +4,7 @@
 #include "state/rows_internal.h"
 #include "test.h"
 #include "wire/gen/access.h"
+#include "wire/gen/audit.h"
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/graph.h"
@@ -87,12 +88,15 @@ struct bytes instance_value(uint8_t service)
 
 /* ---- random records ---- */
 
-/* Of tables that came later, and of table cluster. */
-static void encode_later(struct buf *out, enum table_id table, uint8_t n)
+/* Of tables about who may do what, and who did it. False: it is none of these. */
+static bool encode_access(struct buf *out, enum table_id table, uint8_t n)
 {
     switch (table) {
-    case TABLE_ID_JOB:
-        job_row_encode(out, &(struct job_row){.floor_ms = n});
+    case TABLE_ID_AUDIT:
+        audit_settings_encode(out, &(struct audit_settings){.changed_ms = n});
+        break;
+    case TABLE_ID_AUDIT_HEAD:
+        audit_head_row_encode(out, &(struct audit_head_row){.at_ms = n});
         break;
     case TABLE_ID_ROLE:
         role_row_encode(out, &(struct role_row){.made_ms = n});
@@ -103,6 +107,19 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
         break;
     case TABLE_ID_LOGIN:
         login_row_encode(out, &(struct login_row){.lasts_ms = n});
+        break;
+    default:
+        return false;
+    }
+    return true;
+}
+
+/* Of tables that came later, and of table cluster. */
+static void encode_later(struct buf *out, enum table_id table, uint8_t n)
+{
+    switch (table) {
+    case TABLE_ID_JOB:
+        job_row_encode(out, &(struct job_row){.floor_ms = n});
         break;
     case TABLE_ID_LEASE:
         lease_row_encode(out, &(struct lease_row){.number = n});
@@ -232,7 +249,8 @@ static struct bytes random_value(enum table_id table, struct rng *rng)
         bus_holder_row_encode(&out, &(struct bus_holder_row){0});
         break;
     default:
-        encode_later(&out, table, n);
+        if (!encode_access(&out, table, n))
+            encode_later(&out, table, n);
     }
     assert_true(out.len <= sizeof(memory));
     memcpy(memory, out.data, out.len);
@@ -253,7 +271,7 @@ static size_t key_bytes(enum table_id table)
         return 16;
     if (table == TABLE_ID_SEALING_KEY)
         return 65;
-    if (table == TABLE_ID_BATCH)
+    if (table == TABLE_ID_BATCH || table == TABLE_ID_AUDIT_HEAD)
         return 16;
     return table < sizeof(lengths) ? lengths[table]
                                    : 32; /* of tables that come later, any will do */

@@ -1,0 +1,41 @@
+#ifndef KITH_CONTROL_OUTFLOW_H
+#define KITH_CONTROL_OUTFLOW_H
+/*
+ * What leaves for other clusters, and what a residency rule holds back, for the audit log of the gateway that decides
+ * it. Thousands of messages may cross in a second, so they are added up: one line a minute for each thing and cluster.
+ * Beyond OUTFLOW_MAX things in a minute the others of a kind count together, as `KIND:*`.
+ */
+#include "base/arena.h"
+#include "base/tree.h"
+#include "trust/audit_line.h"
+
+#define OUTFLOW_EVERY KITH_MIN
+#define OUTFLOW_MAX   1024u
+
+struct outflow_item {
+    struct bytes cluster, place; /* where to */
+    const char *kind;            /* service, key, topic, stream, queue or role */
+    struct bytes name;
+    struct bytes rule; /* that lets it go, or keeps it */
+    bool held;
+    uint32_t count; /* messages; 0: one */
+    uint64_t bytes;
+};
+
+TREE_HEAD(outflow_sums, outflow_sum);
+
+struct outflow { /* a zeroed one is valid and empty */
+    struct outflow_sums sums;
+    uint32_t count;
+    kith_time due_us;
+    struct arena mem;
+};
+
+void outflow_deinit(struct outflow *o);
+
+void outflow_add(struct outflow *o, kith_time now_us, const struct outflow_item *item);
+kith_time outflow_deadline(const struct outflow *o);
+/* Takes one sum out, as a line, which is borrowed until the next call. False: there is none any more. */
+bool outflow_take(struct outflow *o, struct audit_entry *ret);
+
+#endif

@@ -1,0 +1,41 @@
+#ifndef KITH_STORE_AUDIT_FILES_H
+#define KITH_STORE_AUDIT_FILES_H
+/*
+ * The audit log of a host on disk (trust/audit_line.h). Lines come here from the registry, which keeps them until they
+ * are: so the same ones may come again after a crash or a failure, and are then added once.
+ *
+ *     DATA/audit/NUMBER.jsonl   lines from this one on: an eighth of what is kept, by size or by age
+ *     DATA/audit/head           the signed head of the last line
+ *
+ * Nothing is remembered between calls, so a file that somebody has replaced or removed meanwhile does no harm. One
+ * thread writes; any may read.
+ */
+#include "base/buf.h"
+#include "wire/effect.h"
+#include "wire/gen/audit.h"
+
+#define AUDIT_FILES_FOLDER "audit" /* in the data folder */
+#define AUDIT_FILES_HEAD   "head"
+#define AUDIT_FILES_PARTS  8u
+
+#define AUDIT_FILES_PAGE (512u << 10) /* bytes that are read at once */
+#define AUDIT_FILES_SCAN (64u << 20)  /* and that are looked through for one page */
+
+/*
+ * Adds the lines, synced, and the head; then removes the files before e->kept_from. 0 or -errno. *ret_kept_from is the
+ * first line that is to be kept when some files are too old or too many, else 0: they stay until a line says so.
+ */
+int audit_files_add(const char *folder, const struct effect_audit *e, int64_t wall_ms,
+                    uint64_t *ret_kept_from);
+
+/* Appends the last whole line; nothing when there is none. 0 or -errno. */
+int audit_files_last(struct buf *ret, const char *folder);
+
+enum { AUDIT_FILES_ROTATED = 1 };
+
+/* A page, whose lines are in *lines, which is emptied first. 0, -errno, or AUDIT_FILES_ROTATED: the file that the
+ * question goes on with is gone. */
+int audit_files_read(struct audit_page *ret, struct buf *lines, const char *folder,
+                     const struct get_audit *question);
+
+#endif

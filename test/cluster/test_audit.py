@@ -1,0 +1,109 @@
+#!/usr/bin/python3
+"""The audit log of real daemons: every door has its line, any peer shows all hosts', and what is done to the files is found."""
+import glob
+import hashlib
+import http.client
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from web import PORT  # noqa: E402
+
+TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
+VALUE = "value-" + os.urandom(8).hex()
+
+
+def ask(peer, method, path, token, body=None):
+    connection = http.client.HTTPConnection(peer.addr, PORT, timeout=30)
+    try:
+        connection.request(method, path, body, {"X-Consul-Token": token, "traceparent": "00-%s-00f067aa0ba902b7-01" % TRACE})
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode()
+    finally:
+        connection.close()
+
+
+def write(cluster, name, text):
+    path = os.path.join(cluster.folder, name)
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
+    return path
+
+
+def verdicts(peer, *words):
+    done = peer.kith("-o", "json", "audit", "verify", *words, check=False)
+    found = {log["host"]: log["bad_line"] if not log["good"] else "good" for log in json.loads(done.stdout)}
+    expect("the exit status of verify", done.returncode, int(set(found.values()) != {"good"}))
+    return found
+
+
+def every_door_has_its_line(cluster):
+    """changes and refusals at all doors of two hosts are shown by either, without a value or a token"""
+    a, b = cluster.peers
+    a.kith("audit", "on", "--ack", "all")
+    ada = a.kith("token", "create", "ada", "--role", "operator", "--ack", "all").strip()
+    bob = a.kith("token", "create", "bob", "--role", "viewer", "--ack", "all").strip()
+    wait("HTTP knows the tokens", lambda: ask(b, "GET", "/api/v1/whoami", bob)[0] == 200, 30)
+    expect("ada's key", ask(b, "PUT", "/v1/kv/shop/cart", ada, VALUE)[0], 200)
+    expect("bob's key", ask(b, "PUT", "/v1/kv/shop/cart", bob, VALUE)[0], 403)
+    expect("bob's look at the log", ask(b, "GET", "/api/v1/audit", bob)[0], 403)
+    expect("bob's look at a key", ask(b, "GET", "/v1/kv/shop/cart", bob)[0], 403)
+    cluster.kith("secret", "set", "password", write(cluster, "value", VALUE), addr=b.addr)
+
+    def told(*words):
+        return [(e["host"], e["who"], e["result"], e["trace"]) for e in a.ask("audit", *words)]
+
+    wanted = [(b.name, "ada", "allowed", TRACE), (b.name, "bob", "refused", TRACE), (b.name, "bob", "refused", TRACE)]
+    wait("the lines about the key", lambda: told("--object", "key:shop/*") == wanted, 30)
+    expect("ada's lines", told("--who", "ada", "--since", "1h"), wanted[:1])
+    expect("the newest one", [e["object"] for e in b.ask("audit", "-n", "1")], ["secret:password"])
+    page = json.loads(ask(b, "GET", "/api/v1/audit?node=%s&object=token:bob" % a.name, ada)[1])
+    expect("a's lines by b's HTTP", ([e["verb"] for e in page["lines"]], page["next"]), (["put_token"], None))
+    exported = b.kith("audit", "export")
+    expect("what no line may have", [text for text in (VALUE, ada, bob) if text in exported], [])
+
+
+def an_export_is_verified_without_a_peer(cluster):
+    """an export is a chain of hashes, and its end is held by the heads"""
+    a, b = cluster.peers
+    heads = write(cluster, "heads", a.kith("audit", "heads"))
+    exported = a.kith("audit", "export")
+    expect("both logs", verdicts(a, write(cluster, "export", exported), heads), {a.name: "good", b.name: "good"})
+    lines = exported.splitlines(keepends=True)
+    expect("the second line's prev", json.loads(lines[1])["prev"], hashlib.blake2b(lines[0].encode(), digest_size=32).hexdigest())
+    third = json.loads(lines[2])["host"]
+    kept = [line for line in lines if json.loads(line)["host"] != third or json.loads(line)["n"] < 3]
+    expect("one that is cut off", verdicts(a, write(cluster, "export", "".join(kept)), heads)[third], 3)
+
+
+def what_was_answered_outlives_a_crash(cluster):
+    """a killed daemon loses no line, and a line that is changed in its files is named"""
+    a, b = cluster.peers
+    for number in range(3):
+        b.kith("flag", "set", "crash-%d" % number, "true")
+    b.kill()
+    b.start()
+    wait("b's lines", lambda: a.kith("audit", "--object", "flag:crash-*", check=False).stdout.count("put_flags") == 3, 60)
+    expect("both logs", verdicts(a), {a.name: "good", b.name: "good"})
+    b.kill()
+    expect("b's folder", verdicts(a, b.data), {b.name: "good"})
+    path, = glob.glob(os.path.join(b.data, "audit", "*.jsonl"))
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    changed = next(json.loads(line)["n"] for line in text.splitlines() if '"who":"ada"' in line)
+    write(cluster, path, text.replace('"who":"ada"', '"who":"bob"', 1))
+    expect("b's folder", verdicts(a, b.data), {b.name: changed})
+    b.start()
+    wait("it is named", lambda: verdicts(a) == {a.name: "good", b.name: changed}, 60)
+
+
+def main():
+    with Cluster(2, net="127.0.210") as cluster:
+        cluster.start().wait_alive(60)
+        return story(*on(cluster, every_door_has_its_line, an_export_is_verified_without_a_peer, what_was_answered_outlives_a_crash))
+
+
+if __name__ == "__main__":
+    finish(main)

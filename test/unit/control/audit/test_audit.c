@@ -1,0 +1,384 @@
+/* The world's shell keeps no files: lines stay on the registry's disk until a story says that they are filed. */
+#include "control/audit/audit.h"
+#include "trust/audit_check.h"
+#include "world.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "test.h"
+
+static struct arena mem;
+
+static struct audit *audit_of(struct world *w, unsigned node)
+{
+    return w->nodes[node].control->context.audit;
+}
+
+/* Of the step of the last request. */
+static struct {
+    unsigned batches, early; /* early: what is sent or answered without waiting for the batch */
+} step;
+
+static struct bytes encoded(enum wire_kind kind, const void *request)
+{
+    struct buf out = {0};
+
+    wire_encode(&out, frame_kind(kind)->type, request);
+    struct bytes kept = arena_bytes(&mem, buf_bytes(&out));
+
+    buf_deinit(&out);
+    return kept;
+}
+
+/* Through the door. With a token, by a key that nobody knows; NULL: as the socket's owner. False: it is refused. */
+static bool ask(struct world *w, unsigned node, const char *token, enum wire_kind kind,
+                const void *request)
+{
+    struct node *n = &w->nodes[node];
+    struct bearing b = {(uint16_t)kind, encoded(kind, request),
+                        .token = bytes_str(token ? token : "")};
+    struct envelope envelope = {.lane = WIRE_LANE_CLIENT,
+                                .kind = (uint16_t)(token ? WIRE_BEARING : kind),
+                                .correlation = ++w->correlation,
+                                .trace = {{0xab, [15] = 0xcd}}};
+    struct incoming in = {
+        .who = {token ? PRINCIPAL_KIND_NOBODY : PRINCIPAL_KIND_LOCAL, .name = bytes_str("owner")},
+        .envelope = &envelope,
+        .payload = token ? encoded(WIRE_BEARING, &b) : b.payload,
+        .from = bytes_str(token ? "192.0.2.7" : ""),
+        .route = CLIENT_ROUTE};
+    struct turn t = world_begin(n);
+    uint64_t batch = state_token(n->state);
+
+    w->reply_kind = 0;
+    if (control_admit(n->control, &t, &in))
+        assert_true(control_receive(n->control, &t, &in));
+    (void)control_settle(n->control, &t);
+    step.early = 0;
+    for (size_t i = 0; i < t.out->count; i++) {
+        const struct effect *e = &t.out->items[i];
+
+        step.early += (e->kind == EFFECT_SEND || e->kind == EFFECT_REPLY) && e->wait != batch;
+    }
+    world_finish(n, &t);
+    step.batches = (unsigned)(state_token(n->state) - batch);
+    return w->reply_kind != WIRE_FAILED;
+}
+
+static bool turn(struct world *w, bool on)
+{
+    bool done = ask(w, 0, NULL, WIRE_PUT_AUDIT_SETTINGS, &(struct put_audit_settings){.on = on});
+
+    world_pass(w, 10 * KITH_MS);
+    return done;
+}
+
+static bool write_key(struct world *w, unsigned node, const char *token, enum key_op_kind kind,
+                      const char *key)
+{
+    struct key_op op = {.kind = kind, .key = bytes_str(key), .value = bytes_str("hunter2")};
+
+    return ask(w, node, token, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1});
+}
+
+static bool set_key(struct world *w, const char *token, const char *key)
+{
+    return write_key(w, 0, token, KEY_OP_KIND_SET, key);
+}
+
+/* Its text is "secret-" and its name. */
+static void give_token(struct world *w, const char *name, const char *role)
+{
+    struct bytes roles = bytes_str(role);
+    struct put_token request = {.token = {.name = bytes_str(name), .roles = &roles, .roles_n = 1}};
+
+    assert_int_equal(bearer_hash_text(&request.hash,
+                                      bytes_str(arena_printf(&mem, "secret-%s", name)),
+                                      &world_cluster),
+                     0);
+    assert_true(ask(w, 0, NULL, WIRE_PUT_TOKEN, &request));
+}
+
+/* Lines on that node's disk that have this in them. */
+static unsigned lines(struct world *w, unsigned node, const char *part)
+{
+    const struct node *n = &w->nodes[node];
+    unsigned count = 0;
+
+    for (size_t i = 0; i < n->disk_n; i++)
+        count += n->disk[i].local && bytes_starts(n->disk[i].key, bytes_str("audit/line/")) &&
+                 memmem(n->disk[i].value.data, n->disk[i].value.len, part, strlen(part));
+    return count;
+}
+
+static void tell_filed(struct world *w, struct event_audited e)
+{
+    struct turn t = world_begin(&w->nodes[0]);
+
+    assert_int_equal(audit_of(w, 0)->filings, 1);
+    e.filing = true;
+    control_audited(w->nodes[0].control, &t, &e);
+    world_finish(&w->nodes[0], &t);
+}
+
+static int begin(void **state)
+{
+    *state = world_new(3);
+    world_run(*state, KITH_SEC);
+    return 0;
+}
+
+static int end(void **state)
+{
+    world_free(*state);
+    arena_deinit(&mem);
+    return 0;
+}
+
+static void while_it_is_off_nothing_is_written(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(set_key(w, NULL, "a"));
+    assert_false(set_key(w, "wrong", "a"));
+    assert_int_equal(lines(w, 0, ""), 0);
+    assert_int_equal(audit_deadline(audit_of(w, 0)), KITH_NEVER);
+    assert_true(turn(w, true) && turn(w, false) && set_key(w, NULL, "a"));
+    for (unsigned node = 0; node < 3; node++) {
+        assert_int_equal(lines(w, node, "\"audit_on\"") + lines(w, node, "\"audit_off\""), 2);
+        assert_int_equal(lines(w, node, "key:a"), 0);
+    }
+}
+
+static void older_members_have_to_be_upgraded_first(void **state)
+{
+    struct world *w = *state;
+
+    w->nodes[2].older = 1;
+    world_crash(w, 2);
+    world_restart(w, 2);
+    world_pass(w, 10 * KITH_MS);
+    assert_false(turn(w, true));
+    assert_true(world_refused(w, "upgrade"));
+    assert_int_equal(lines(w, 0, ""), 0);
+}
+
+static void a_line_says_who_did_what_by_which_rule(void **state)
+{
+    struct world *w = *state;
+    struct change scale = {.kind = COMMAND_KIND_SCALE, .service = bytes_str("web"), .count = 3};
+    struct service_spec web = world_spec("web", 1, NULL);
+
+    assert_true(turn(w, true));
+    give_token(w, "ada", "operator");
+    give_token(w, "bob", "viewer");
+    assert_false(ask(w, 0, "secret-ada", WIRE_CHANGE, &scale));
+    world_apply(w, 0, &web, 1);
+    assert_true(ask(w, 0, "secret-ada", WIRE_CHANGE, &scale));
+    assert_false(ask(w, 0, "secret-bob", WIRE_CHANGE, &scale));
+    assert_true(ask(w, 0, "secret-bob", WIRE_GET_SERVICES, &(struct get_services){0}));
+    assert_int_equal(lines(w, 0,
+                           "\"verb\":\"scale\",\"host\":\"a\",\"trace\":\"ab000000000000000000"
+                           "0000000000cd\",\"who\":\"ada\""),
+                     2);
+    assert_int_equal(lines(w, 0, "\"result\":\"failed\",\"why\":\"not_found\""), 1);
+    assert_int_equal(lines(w, 0,
+                           "\"from\":\"192.0.2.7\",\"object\":\"service:web\",\"right\":\"run\","
+                           "\"rule\":\"operator: run on *\",\"result\":\"allowed\","
+                           "\"detail\":\"to 3\",\"command\":"),
+                     1);
+    assert_int_equal(lines(w, 0, "\"rule\":\"viewer: see on *\",\"result\":\"refused\""), 1);
+    assert_int_equal(lines(w, 0, "\"who\":\"bob\""), 1);
+    assert_int_equal(lines(w, 0, "[\"token:bob\"]"), 1);
+}
+
+static void no_line_has_a_value_or_a_token(void **state)
+{
+    struct world *w = *state;
+    struct revoke_token pasted = {.token = bytes_str("secret-ada")};
+    struct bytes argv[] = {bytes_str("psql password=hunter2"), bytes_str("hunter2")};
+    struct exec exec = {.instance = bytes_str("db"), .session = {{1}}, .argv = argv, .argv_n = 2};
+
+    assert_true(turn(w, true));
+    give_token(w, "ada", "admin");
+    assert_true(set_key(w, "secret-ada", "a"));
+    assert_false(set_key(w, "secret-nobody", "a"));
+    assert_false(ask(w, 0, NULL, WIRE_REVOKE_TOKEN, &pasted));
+    (void)ask(w, 0, NULL, WIRE_EXEC, &exec);
+    assert_int_equal(lines(w, 0, "revoke_token") + lines(w, 0, "\"psql\"") + lines(w, 0, "key:a"),
+                     3);
+    assert_int_equal(lines(w, 0, "secret-") + lines(w, 0, "hunter2"), 0);
+}
+
+static void a_change_and_its_line_are_one_write(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(turn(w, true) && set_key(w, NULL, "a"));
+    assert_int_equal(step.batches, 1);
+    assert_int_equal(lines(w, 0, "key:a"), 1);
+    for (unsigned node = 0; node < 3; node++) { /* two of them hand it on */
+        assert_true(write_key(w, node, NULL, KEY_OP_KIND_CAS, "b"));
+        assert_int_equal(step.early, 0);
+        assert_int_equal(lines(w, node, "key:b"), 1);
+        world_pass(w, KITH_SEC);
+    }
+}
+
+static void every_object_of_a_large_change_is_named(void **state)
+{
+    struct world *w = *state;
+    struct key_op ops[AUDIT_LINE_OBJECTS + 2];
+
+    for (unsigned i = 0; i < AUDIT_LINE_OBJECTS + 2; i++)
+        ops[i] = (struct key_op){.kind = i ? KEY_OP_KIND_SET : KEY_OP_KIND_GET_OR_EMPTY,
+                                 .key = bytes_str(arena_printf(&mem, "k%u", i))};
+    assert_true(turn(w, true));
+    assert_true(ask(w, 0, NULL, WIRE_CHANGE_KEYS,
+                    &(struct change_keys){.ops = ops, .ops_n = AUDIT_LINE_OBJECTS + 2}));
+    for (unsigned i = 0; i < AUDIT_LINE_OBJECTS + 2; i++)
+        assert_int_equal(lines(w, 0, arena_printf(&mem, "\"key:k%u\"", i)), i > 0);
+}
+
+static void wrong_tokens_are_one_line_a_minute(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(turn(w, true));
+    for (unsigned second = 0; second < 150; second++) {
+        for (unsigned i = 0; i < 4; i++)
+            assert_false(set_key(w, arena_printf(&mem, "wrong-%u-%u", second, i), "a"));
+        world_pass(w, KITH_SEC);
+    }
+    assert_int_equal(lines(w, 0, "\"refused\""), 3);
+    assert_int_equal(lines(w, 0, "\"count\":239}") + lines(w, 0, "\"count\":240}"), 2);
+}
+
+static void strangers_leave_room_for_refusals_of_those_who_are_known(void **state)
+{
+    struct audit_refusals r = {0};
+    unsigned strangers = 0, known = 0;
+
+    (void)state;
+    for (unsigned i = 0; i < 2 * AUDIT_REFUSALS_BURST; i++)
+        strangers += audit_refusals_admit(&r, KITH_SEC, /* known= */ false);
+    for (unsigned i = 0; i < 2 * AUDIT_REFUSALS_BURST; i++)
+        known += audit_refusals_admit(&r, KITH_SEC, /* known= */ true);
+    assert_int_equal(strangers + known, AUDIT_REFUSALS_BURST);
+    assert_in_range(known, AUDIT_REFUSALS_BURST / 2, AUDIT_REFUSALS_BURST / 2 + 1);
+    assert_true(audit_refusals_admit_token(&r, KITH_SEC, bytes_str("ended")));
+    assert_false(audit_refusals_admit_token(&r, KITH_SEC, bytes_str("ended")));
+    assert_int_equal(audit_refusals_take_omitted(&r, KITH_SEC), 3 * AUDIT_REFUSALS_BURST + 1);
+}
+
+static void the_chain_goes_on_after_a_crash(void **state)
+{
+    struct world *w = *state;
+    struct audit_check check = {0};
+    struct buf files = {0};
+
+    assert_true(turn(w, true));
+    for (unsigned round = 0; round < 4; round++) {
+        for (unsigned i = 0; i < 6; i++)
+            assert_true(set_key(w, NULL, "a"));
+        if (round % 2) {
+            buf_append(&files, audit_of(w, 0)->unfiled.data, audit_of(w, 0)->unfiled.len);
+            tell_filed(w, (struct event_audited){.filed = audit_of(w, 0)->chain.number});
+            assert_int_equal(lines(w, 0, ""), 0);
+        }
+        world_crash(w, 0);
+        world_restart(w, 0);
+        world_pass(w, 10 * KITH_MS);
+    }
+    for (struct bytes rest = buf_bytes(&files), line; audit_line_next(&rest, &line);)
+        audit_check_line(&check, line);
+    audit_check_end(&check);
+    assert_int_equal(check.bad, 0);
+    assert_int_equal(check.end.number, 1 + 4 * 6 + check.heads);
+    audit_check_deinit(&check);
+    buf_deinit(&files);
+}
+
+static void when_the_files_take_nothing_changes_are_refused_in_the_end(void **state)
+{
+    struct world *w = *state;
+    struct buf *unfiled = &audit_of(w, 0)->unfiled;
+
+    assert_true(turn(w, true));
+    tell_filed(w, (struct event_audited){.why = bytes_str("No space left on device")});
+    assert_true(set_key(w, NULL, "a"));
+    buf_reserve(unfiled, AUDIT_BACKLOG);
+    memset(unfiled->data + unfiled->len, '\n', AUDIT_BACKLOG);
+    unfiled->len += AUDIT_BACKLOG;
+    assert_false(set_key(w, NULL, "b"));
+    assert_true(world_refused(w, "cannot write its audit log"));
+    assert_true(turn(w, false) && set_key(w, NULL, "b"));
+}
+
+static const struct audit_heads *heads(struct world *w, const char *holder)
+{
+    return world_question(w, 2, WIRE_GET_AUDIT_HEADS,
+                          &(struct get_audit_heads){bytes_str(holder), bytes_str("a")});
+}
+
+static void others_keep_heads_that_their_owner_cannot_take_back(void **state)
+{
+    struct world *w = *state;
+    struct audit_head head;
+
+    assert_true(turn(w, true));
+    for (unsigned i = 0; i < 6; i++) {
+        assert_true(set_key(w, NULL, "a"));
+        world_pass(w, AUDIT_SIGNING / 2);
+    }
+    world_pass(w, 3 * AUDIT_SIGNING);
+    assert_int_equal(heads(w, "b")->notes_n, 4); /* none while nothing is added */
+    assert_true(audit_head_read(&head, heads(w, "a")->notes[0]));
+    assert_int_equal(head.of.number, audit_of(w, 0)->chain.number);
+    struct bytes last = heads(w, "b")->notes[3];
+
+    for (unsigned i = 0; i < 2 * WITNESS_HEADS; i++) {
+        audit_of(w, 0)->sign_us = 0;
+        assert_true(set_key(w, NULL, "a"));
+        world_pass(w, 5 * KITH_MS);
+    }
+    world_crash(w, 1);
+    world_restart(w, 1);
+    world_pass(w, 10 * KITH_MS);
+    assert_int_equal(heads(w, "b")->notes_n, WITNESS_HEADS);
+    assert_true(bytes_equal(heads(w, "b")->notes[3], last));
+}
+
+static void it_is_for_those_who_may_read_access(void **state)
+{
+    struct world *w = *state;
+
+    give_token(w, "ada", "operator");
+    give_token(w, "bob", "viewer");
+    assert_true(ask(w, 0, "secret-ada", WIRE_GET_AUDIT, &(struct get_audit){0}));
+    assert_false(ask(w, 0, "secret-bob", WIRE_GET_AUDIT, &(struct get_audit){0}));
+    assert_false(ask(w, 0, "secret-bob", WIRE_GET_AUDIT_HEADS, &(struct get_audit_heads){0}));
+    assert_false(ask(w, 0, "secret-ada", WIRE_PUT_AUDIT_SETTINGS, &(struct put_audit_settings){0}));
+}
+
+#define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(while_it_is_off_nothing_is_written),
+        STORY(older_members_have_to_be_upgraded_first),
+        STORY(a_line_says_who_did_what_by_which_rule),
+        STORY(no_line_has_a_value_or_a_token),
+        STORY(a_change_and_its_line_are_one_write),
+        STORY(every_object_of_a_large_change_is_named),
+        STORY(wrong_tokens_are_one_line_a_minute),
+        cmocka_unit_test(strangers_leave_room_for_refusals_of_those_who_are_known),
+        STORY(the_chain_goes_on_after_a_crash),
+        STORY(when_the_files_take_nothing_changes_are_refused_in_the_end),
+        STORY(others_keep_heads_that_their_owner_cannot_take_back),
+        STORY(it_is_for_those_who_may_read_access),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
