@@ -2,7 +2,8 @@
  * include/kith/cache.h. All that goes to redis goes over one connection, under a lock, and what redis says of changed
  * keys comes between its answers. So a value is put into the first tier before or after it was changed as redis saw
  * it, never the other way round. While nobody asks redis anything, whoever asks for a value looks at most once a
- * millisecond whether something was said. A connection that is lost takes all of the first tier along: nobody would
+ * millisecond whether something was said, and makes sure that a redis that says nothing is still there.
+ * A connection that is lost takes all of the first tier along: nobody would
  * tell what changes.
  */
 #include "kith/cache.h"
@@ -35,7 +36,7 @@ struct kith_cache {
     struct tier *tier;
     pthread_mutex_t lock; /* of what follows, but for what is atomic */
     struct resp redis;
-    int64_t retry_us, note_us;
+    int64_t retry_us, note_us, heard_us;
     int64_t looked_us; /* atomic */
     uint64_t here, there, absent;
     int connected;
@@ -76,6 +77,7 @@ static bool answer(struct kith_cache *c, struct resp_value *ret)
 
     if (!resp_next(&c->redis, ret))
         return false;
+    c->heard_us = now_us();
     for (int64_t left = ret->kind == RESP_LIST ? ret->number : 0; left > 0; left--) {
         if (!resp_next(&c->redis, &part))
             return false;
@@ -216,13 +218,24 @@ static bool connected(struct kith_cache *c)
     return true;
 }
 
+/* Across a cut nobody tells of changes either. */
+static bool still_answers(struct kith_cache *c, int64_t now)
+{
+    struct resp_value pong;
+
+    if (now - c->heard_us < c->redis.timeout_ms * INT64_C(1000))
+        return true;
+    say(c, 1, (const char *[]){"PING"});
+    return resp_send(&c->redis) && answer(c, &pong);
+}
+
 /* Whoever holds the lock hears what is said. */
 static void look(struct kith_cache *c, int64_t now)
 {
     if (now - __atomic_load_n(&c->looked_us, __ATOMIC_RELAXED) < LOOK_US ||
         pthread_mutex_trylock(&c->lock))
         return;
-    if (c->redis.fd >= 0 && !resp_look(&c->redis))
+    if (c->redis.fd >= 0 && !(resp_look(&c->redis) && still_answers(c, now)))
         lost(c);
     __atomic_store_n(&c->looked_us, now, __ATOMIC_RELAXED);
     pthread_mutex_unlock(&c->lock);

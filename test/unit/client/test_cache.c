@@ -198,7 +198,7 @@ static void a_redis_that_is_silent_counts_as_gone(void **state)
     put(p, start(&r));
     struct kith_reader *k = kith_open(p->path);
     struct kith_cache *c =
-        kith_cache_open(k, "cache", &(struct kith_cache_options){.timeout_ms = 50, .warm = ""});
+        kith_cache_open(k, "cache", &(struct kith_cache_options){.timeout_ms = 1000, .warm = ""});
     assert_int_equal(kith_cache_set(c, "a", 1, "first", 5, 0), 0);
     assert_int_equal(get(c, "a", out), 5);
     pthread_mutex_lock(&r.lock);
@@ -215,11 +215,35 @@ static void a_redis_that_is_silent_counts_as_gone(void **state)
     stop(&r);
 }
 
+static void what_is_here_is_not_given_out_for_long_while_redis_is_silent(void **state)
+{
+    struct place *p = *state;
+    struct redis r;
+    char out[64];
+    put(p, start(&r));
+    struct kith_reader *k = kith_open(p->path);
+    struct kith_cache *c = kith_cache_open(k, "cache", &(struct kith_cache_options){.warm = ""});
+    for (int64_t until_ms = place_now_ms() + 10000; get(c, "a", out) != 5;) {
+        assert_true(place_now_ms() < until_ms);
+        kith_cache_set(c, "a", 1, "first", 5, 0);
+    }
+    pthread_mutex_lock(&r.lock);
+    r.mute = true;
+    pthread_mutex_unlock(&r.lock);
+    for (int64_t until_ms = place_now_ms() + 10000; get(c, "a", out) == 5;)
+        assert_true(place_now_ms() < until_ms);
+    kith_cache_close(c);
+    kith_close(k);
+    stop(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_is_here_is_asked_for_once_until_it_changes, place_make,
                                         place_remove),
+        cmocka_unit_test_setup_teardown(
+            what_is_here_is_not_given_out_for_long_while_redis_is_silent, place_make, place_remove),
         cmocka_unit_test_setup_teardown(a_redis_that_is_silent_counts_as_gone, place_make,
                                         place_remove),
     };
