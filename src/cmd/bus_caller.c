@@ -128,6 +128,17 @@ bool caller_is_early(const struct caller *c, const char *function, const struct 
            caller_may_repeat(c, function);
 }
 
+/* What JetStream answers to a message that it has kept, to the blank. */
+static bool is_receipt(const struct nats_frame *f)
+{
+    char start[160], end = 0;
+
+    snprintf(start, sizeof(start), BYTES_FMT, BYTES_ARG(f->payload));
+    return !f->headers.len &&
+           sscanf(start, "{\"stream\":\"%*[^\"]\", \"seq\":%*[0-9]%c", &end) == 1 &&
+           strstr(start, "\", \"seq\":") && end == '}';
+}
+
 bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
                        struct buf *why)
 {
@@ -141,6 +152,10 @@ bool caller_is_refused(const struct caller *c, const char *function, const struc
         buf_str(why, "nobody answers it: `kith functions` lists what there is");
     else if (says.len)
         buf_append(why, says.data, says.len);
+    else if (is_receipt(f))
+        buf_str(
+            why,
+            "a queue or stream takes that subject, and has kept this as a message: give the function another name");
     return why->len > 0;
 }
 

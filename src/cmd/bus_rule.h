@@ -72,6 +72,7 @@ struct rule_out {
         int64_t kept_ms;
         bool circles; /* it has gone through too many rules */
         struct bytes call;
+        struct bytes refusal; /* by the function that was called, with its reason */
         struct bus_letter letter;
     } waits[BUS_TOGETHER];
     size_t n;

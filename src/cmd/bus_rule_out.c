@@ -61,7 +61,12 @@ static void take_answer(void *arg, size_t i, const struct nats_frame *f)
 
     if (nats_frame_status(f))
         return; /* nobody is there */
-    a->out->waits[a->which[i]].letter.payload = arena_bytes(&a->out->mem, f->payload);
+    struct rule_waits *w = &a->out->waits[a->which[i]];
+
+    w->refusal = arena_bytes(&a->out->mem,
+                             nats_frame_header(nats_frame_lines(f->headers), "Nats-Service-Error"));
+    if (!w->refusal.len)
+        w->letter.payload = arena_bytes(&a->out->mem, f->payload);
     a->done[a->which[i]] = true;
 }
 
@@ -142,7 +147,11 @@ static int flush(struct rule_out *out)
             status = bury(out, w->letter, w->letter.subject,
                           "it went through 16 rules: do they go in circles?");
         else if (w->call.len && !done[i])
-            status = bury(out, w->letter, w->call, "nobody answers");
+            status = bury(out, w->letter, w->call, "nobody answers in time");
+        else if (w->refusal.len)
+            status =
+                bury(out, w->letter, w->call,
+                     arena_printf(&out->mem, "it is refused: " BYTES_FMT, BYTES_ARG(w->refusal)));
         else if (w->letter.subject.len && !is_kept(out, w->letter.subject))
             status = say(out, &w->letter);
         else if (w->letter.subject.len && !rule_seen(out, w))

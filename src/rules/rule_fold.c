@@ -18,6 +18,30 @@ static struct bytes with_state(struct rule_run *run, struct bytes message, const
                                   empty ? "" : ", ", BYTES_ARG(state)));
 }
 
+/* A field that a message gives no value keeps the one that it had: else one odd message would wipe a balance. */
+static struct bytes without_gaps(struct rule_run *run, struct bytes next, const struct pane *pane)
+{
+    struct bytes name, raw, former_name, former;
+    size_t at = 0, former_at = 0, copied = 0;
+    struct buf ret = {0};
+
+    /* Both have the fields of the rule, in its order. */
+    while (pane->held && json_next_raw(next, &at, &name, &raw, &run->mem) &&
+           json_next_raw(pane->held->payload, &former_at, &former_name, &former, &run->mem)) {
+        if (!bytes_equal_str(raw, "null") || !bytes_equal(name, former_name))
+            continue;
+        buf_append(&ret, next.data + copied, (size_t)(raw.data - next.data) - copied);
+        buf_append(&ret, former.data, former.len);
+        copied = (size_t)(raw.data - next.data) + raw.len;
+    }
+    if (!copied)
+        return next;
+    buf_append(&ret, next.data + copied, next.len - copied);
+    next = arena_bytes(&run->mem, buf_bytes(&ret));
+    buf_deinit(&ret);
+    return next;
+}
+
 void fold_take(struct rule_run *run, const struct current *c)
 {
     const struct rule *r = run->rule;
@@ -32,7 +56,7 @@ void fold_take(struct rule_run *run, const struct current *c)
     object_put(run, &state, r->text.folds, r->folds, r->text.folds_n, run->fields,
                /* tallies= */ NULL);
     buf_byte(&state, '}');
-    m.payload = buf_bytes(&state);
+    m.payload = without_gaps(run, buf_bytes(&state), pane);
     pane_release(&run->panes, pane);
     pane_hold(&run->panes, pane, &m);
     result_make(run, &(struct made_of){pane, &m, NULL}, m.payload);

@@ -202,6 +202,27 @@ static void test_states(void **state)
     trial_end(&t);
 }
 
+static void test_what_cannot_be_computed_leaves_a_state_as_it_was(void **state)
+{
+    (void)state;
+    struct trial t;
+    struct rule_text text = {
+        .key = T("account"),
+        .folds = {{T("balance"), T("default(state.balance, 0) + amount")}, {T("note"), T("note")}},
+        .folds_n = 2,
+        .to = T("balance")};
+
+    trial_begin(&t, &text, 1);
+    trial_take(&t, 0, 1, "{\"account\": \"a\", \"amount\": 5}");
+    trial_take(&t, 0, 2, "{\"account\": \"a\", \"note\": \"moved\"}");
+    trial_take(&t, 0, 3, "{\"account\": \"a\", \"amount\": 1}");
+    trial_gave(
+        &t,
+        "balance {\"balance\": 5, \"note\": null}\nbalance {\"balance\": 5, \"note\": \"moved\"}\n"
+        "balance {\"balance\": 6, \"note\": \"moved\"}\n");
+    trial_end(&t);
+}
+
 /* ---- against what a list of all messages says ---- */
 
 #define EVENTS 200
@@ -411,6 +432,7 @@ int main(void)
         cmocka_unit_test(test_patterns),
         cmocka_unit_test(test_joins),
         cmocka_unit_test(test_states),
+        cmocka_unit_test(test_what_cannot_be_computed_leaves_a_state_as_it_was),
         cmocka_unit_test(test_windows_are_what_a_list_says),
         cmocka_unit_test(test_sessions_are_what_a_list_says),
         cmocka_unit_test(test_a_takeover_repeats_ids),
