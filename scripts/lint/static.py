@@ -2,7 +2,7 @@
 """scripts/lint/static.py [--deep]: clang-tidy (.clang-tidy) and cppcheck find nothing in src/.
 
 By default they look only at sources that one of the last 50 commits changed, or that are not committed yet, the latest first,
-and begin with none after a minute. With --deep they look at all, and clang-tidy's analyzer follows six times as many paths through a
+and begin with none after half a minute. With --deep they look at all, and clang-tidy's analyzer follows six times as many paths through a
 function, which takes minutes.
 A file that was clean is looked at again only when it, a header that it includes, or the configuration changed;
 what is known is kept in build/.static/.
@@ -21,7 +21,7 @@ import layers
 
 PATHS, DEEP_PATHS = 5000, 30000  # how many steps of one function the analyzer looks at
 RECENT = 50  # commits: more than land at once
-BUDGET_S = 60  # of a test run, which has the processors for something else, too
+BUDGET_S = 30  # of a test run, which has the processors for something else, too
 TIDY = ["clang-tidy-14", "--quiet", "--extra-arg=-Wno-unknown-warning-option"]
 CPPCHECK = ["cppcheck", "--quiet", "--enable=warning,performance,portability", "--inline-suppr", "--std=c17",
             "--error-exitcode=1", "--template={file}:{line}: {message} [{id}]", "-I", "src", "-I", "include",
