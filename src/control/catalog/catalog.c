@@ -424,15 +424,18 @@ void catalog_row(struct catalog *c, const struct state *state, const struct row 
 void catalog_doubt(struct catalog *c, const struct state *state, const struct ulid *node, bool on)
 {
     const struct row *row = state_first(state, TABLE_ID_INSTANCE, ulid_bytes(node));
+    const struct member *host = members_get(c->members, node);
 
     for (; row; row = state_next(state, row, ulid_bytes(node))) {
         struct instance *i = catalog_instance_of(c, row);
         struct slot slot = i ? instance_slot(i) : (struct slot){0};
         const struct placement *p = i ? catalog_placement(i->service, &slot) : NULL;
+        /* One that answered while its daemon was away, this time, was used all along. */
+        bool used = p && host && p->row.answers && p->row.answers + 1 >= host->incarnation &&
+                    ulid_equal(&p->row.instance, instance_id(i));
 
-        if (i) /* one that answered while its daemon was away was used all the time */
-            i->doubted =
-                on && !(p && p->row.answers && ulid_equal(&p->row.instance, instance_id(i)));
+        if (i)
+            i->doubted = on && !used;
     }
 }
 

@@ -118,6 +118,31 @@ static void test_what_a_host_lost_is_not_healthy_when_it_is_back(void **state)
     world_free(w);
 }
 
+static void test_that_it_once_answered_without_its_daemon_says_nothing_later(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = world_spec("s0", 3, NULL);
+
+    spec.data = DATA_KIND_STATE;
+    world_apply(w, 0, &spec, 1);
+    world_pass(w, 10 * KITH_SEC);
+    world_crash(w, 1);
+    world_dead(w, 1, 0);
+    world_pass(w, 10 * KITH_SEC);
+    world_restart(w, 1);
+    world_pass(w, 10 * KITH_SEC);
+    world_power_off(w, 1);
+    world_pass(w, 10 * KITH_SEC);
+    size_t back = world_log_end(w);
+
+    world_restart(w, 1);
+    world_pass(w, 10 * KITH_SEC);
+    assert_true(world_logged(w, "start s0", back));
+    assert_true(world_logged(w, "told s0 3@a", back) > world_logged(w, "start s0", back));
+    world_free(w);
+}
+
 /* Its daemon alone was away: nobody misses what ran on. */
 static void test_what_a_host_kept_is_healthy_all_the_time(void **state)
 {
@@ -513,6 +538,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_host_that_takes_nothing_up_is_passed_over),
         cmocka_unit_test(test_what_a_host_lost_is_not_healthy_when_it_is_back),
+        cmocka_unit_test(test_that_it_once_answered_without_its_daemon_says_nothing_later),
         cmocka_unit_test(test_what_a_host_kept_is_healthy_all_the_time),
         cmocka_unit_test(test_what_an_earlier_release_places_waits_for_what_answers),
         cmocka_unit_test(test_a_host_that_was_alone_disturbs_nobody),
