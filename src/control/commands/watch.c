@@ -83,15 +83,43 @@ static bool went_back(const struct context *c, const struct watched *w)
     return false;
 }
 
-static enum command_state outcome(const struct context *c, const struct watched *w,
-                                  struct bytes *ret_why)
+/* Somebody has given up on what it applied. That the service is as wanted now is no success of this command. */
+static bool was_taken_back(const struct context *c, const struct state *state,
+                           const struct watched *w)
+{
+    struct arena mem = {0};
+    bool was = false;
+
+    for (uint32_t k = 0; w->kind == COMMAND_KIND_APPLY && k < w->services_n && !was; k++) {
+        const struct service *s = catalog_get(&c->catalog, &w->services[k]);
+        struct command_row own, last;
+
+        if (!s || !s->known)
+            was = state_is_deleted(state, TABLE_ID_SERVICE, ulid_bytes(&w->services[k]));
+        else if (!ulid_equal(&s->row.command, &w->id) &&
+                 command_read(state, &s->row.command, &last, &mem) &&
+                 command_read(state, &w->id, &own, &mem) && last.at_ms > own.at_ms)
+            was = last.kind == COMMAND_KIND_ROLLBACK || last.kind == COMMAND_KIND_UNDO ||
+                  last.kind == COMMAND_KIND_STOP || last.kind == COMMAND_KIND_RM;
+    }
+    arena_deinit(&mem);
+    return was;
+}
+
+static enum command_state outcome(const struct context *c, const struct state *state,
+                                  const struct watched *w, struct bytes *ret_why)
 {
     if (went_back(c, w)) {
         *ret_why = bytes_str("the new version did not get well: the one before runs");
         return COMMAND_STATE_FAILED;
     }
     *ret_why = bytes_str("in effect, as seen here");
-    return is_done(c, w) ? COMMAND_STATE_DONE : COMMAND_STATE_RUNNING;
+    if (!is_done(c, w))
+        return COMMAND_STATE_RUNNING;
+    if (!was_taken_back(c, state, w))
+        return COMMAND_STATE_DONE;
+    *ret_why = bytes_str("another command took it back before it was in effect");
+    return COMMAND_STATE_FAILED;
 }
 
 static struct watched watched_of(const struct ulid *id, const struct command_row *command)
@@ -113,7 +141,7 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
     if (command_read(state, id, &command, &mem)) {
         struct watched w = watched_of(id, &command);
 
-        ret = outcome(c, &w, ret_why);
+        ret = outcome(c, state, &w, ret_why);
     }
     arena_deinit(&mem);
     return ret;
@@ -126,7 +154,7 @@ void watch_settle(struct watch *watch, struct context *c, struct turn *t)
     for (uint32_t k = 0; k < watch->count; k++) {
         struct watched *w = &watch->items[k];
         struct bytes why;
-        enum command_state state = outcome(c, w, &why);
+        enum command_state state = outcome(c, t->state, w, &why);
 
         if (state == COMMAND_STATE_RUNNING) {
             watch->items[kept++] = *w;

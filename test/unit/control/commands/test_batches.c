@@ -331,6 +331,27 @@ static void what_runs_once_is_done_when_it_has_ended(void **state)
     world_free(w);
 }
 
+static void a_step_that_somebody_takes_back_has_failed(void **state)
+{
+    static const enum command_kind ways[] = {COMMAND_KIND_ROLLBACK, COMMAND_KIND_STOP,
+                                             COMMAND_KIND_RM};
+    struct service_spec bad = world_mode("web", 1, "sick"), next = world_mode("next", 1, "well");
+    struct batch_step steps[] = {{.name = bytes_str("a"), .specs = &bad, .specs_n = 1},
+                                 {.specs = &next, .specs_n = 1, AFTER("a")}};
+
+    (void)state;
+    for (size_t k = 0; k < sizeof(ways) / sizeof(ways[0]); k++) {
+        struct world *w = with_web();
+        struct ulid id = submit(w, 0, steps, 2, ON_FAILURE_STOP);
+
+        world_pass(w, 10 * KITH_SEC);
+        (void)change(w, &(struct change){.kind = ways[k], .service = bad.name});
+        (void)ends(w, id, COMMAND_STATE_FAILED, "took it back");
+        assert_null(world_service(w, 0, "next"));
+        world_free(w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +361,7 @@ int main(void)
         cmocka_unit_test(what_others_changed_meanwhile_stays_and_the_rest_is_undone),
         cmocka_unit_test(what_the_batch_itself_changed_twice_is_undone),
         cmocka_unit_test(what_runs_once_is_done_when_it_has_ended),
+        cmocka_unit_test(a_step_that_somebody_takes_back_has_failed),
         cmocka_unit_test(of_several_that_expect_one_version_one_takes_effect),
         cmocka_unit_test(what_waits_beyond_its_deadline_expires),
         cmocka_unit_test(a_step_means_the_service_that_had_the_name),
