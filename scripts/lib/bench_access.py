@@ -7,6 +7,7 @@ import os
 import time
 
 import bench_audit
+import bench_register
 import bench_released
 import procfs
 from bench_foresight import run
@@ -16,6 +17,7 @@ from web import PORT
 
 CHECK_US = 5
 REVOKED_MS = 1000
+SIGNED = 1 / 0.9  # the time of a registration, where a tenth fewer are done in a second
 PEERS = 5
 WRONG = 100000
 
@@ -62,6 +64,14 @@ def wrong_tokens(rows: Rows, peer: Peer) -> None:
     connection.close()
 
 
+def signed_registrations(rows: Rows) -> None:
+    """With keys, so that this build signs and checks them, which the release before does not. The peers share this machine."""
+    for peers, clients, must in ((1, 100, SIGNED), (3, 100, SIGNED), (1, 1, None)):
+        with bench_released.both(peers, secure=True) as pair:
+            bench_released.compare(rows, f"register with keys, {peers} peers, {clients} clients", pair,
+                                   lambda p: bench_register.run("kith", p.socket, clients, bench_released.TURN_S)["per_s"], must)
+
+
 def access(rows: Rows, rounds: int) -> None:
     for _ in range(rounds):
         got = run(program=os.path.join(ROOT, "build/test/bench/bench-access"))
@@ -75,3 +85,4 @@ def access(rows: Rows, rounds: int) -> None:
     for _ in range(rounds):
         bench_released.reads(rows)
         bench_released.registrations(rows)
+        signed_registrations(rows)

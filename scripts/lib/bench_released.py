@@ -24,11 +24,11 @@ TURN_S = 1
 
 
 @contextlib.contextmanager
-def both(peers: int) -> Iterator[tuple[Peer, Peer]]:
+def both(peers: int, secure: bool = False) -> Iterator[tuple[Peer, Peer]]:
     """A peer of a new cluster of this build, and one of a cluster of the release."""
-    with Cluster(peers, net="127.0.1", secure=False) as ours, Cluster(peers, RELEASED, net="127.0.2", secure=False) as theirs:
+    with Cluster(peers, net="127.0.1", secure=secure) as ours, Cluster(peers, RELEASED, net="127.0.2", secure=secure) as theirs:
         for cluster in (ours, theirs):
-            cluster.start("--insecure")
+            cluster.start(*([] if secure else ["--insecure"]))
             cluster.wait_alive(60)
         yield ours.peers[0], theirs.peers[0]
 
@@ -46,14 +46,14 @@ def apart(pair: tuple[Peer, Peer]) -> Iterator[None]:
         os.sched_setaffinity(0, processors)
 
 
-def compare(rows: Rows, case: str, pair: tuple[Peer, Peer], per_s: Callable[[Peer], float]) -> None:
+def compare(rows: Rows, case: str, pair: tuple[Peer, Peer], per_s: Callable[[Peer], float], must: float | None = MUST) -> None:
     ours, theirs = pair
     rates: dict[Peer, list[float]] = {ours: [], theirs: []}
     for peer in (ours, theirs, theirs, ours):
         rates[peer].append(per_s(peer))
     mine, other = (1e6 / statistics.mean(rates[peer]) for peer in pair)
     beside(rows, case, "time of one", "us", mine, other, versus="released")
-    rows.add(case, "ratio within a round", "x", mine / other, MUST)
+    rows.add(case, "ratio within a round", "x", mine / other, must)
 
 
 def reads(rows: Rows) -> None:

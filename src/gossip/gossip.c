@@ -11,6 +11,7 @@
 #include "gossip/detector/detect.h"
 #include "gossip/load/loadcast.h"
 #include "gossip/membership/admit.h"
+#include "gossip/membership/forgery.h"
 #include "gossip/membership/gossip_request.h"
 #include "gossip/membership/joiner.h"
 #include "gossip/membership/member_events.h"
@@ -29,6 +30,7 @@ struct gossip {
     struct self *self;
     struct admit *admit;
     struct rekey *rekey;
+    struct forgery *forgery;
     struct joiner *joiner;
     struct detect *detect;
     struct overlay *overlay;
@@ -56,6 +58,7 @@ struct gossip *gossip_new(struct members *members, struct sync *sync)
     g->core.atlas = coordinates_new(&g->core.self);
     g->core.ways = transports_new(members);
     g->self = self_new(&g->core);
+    g->forgery = forgery_new(&g->core, g->self);
     g->rekey = rekey_new(&g->core);
     g->admit = admit_new(&g->core, rekey_known(g->rekey));
     g->joiner = joiner_new(&g->core, g->admit, g->rekey, g->self);
@@ -76,6 +79,7 @@ void gossip_free(struct gossip *g)
     joiner_free(g->joiner);
     admit_free(g->admit);
     rekey_free(g->rekey);
+    forgery_free(g->forgery);
     self_free(g->self);
     transports_free(g->core.ways);
     coordinates_free(g->core.atlas);
@@ -229,6 +233,12 @@ bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in)
     return taken;
 }
 
+void gossip_judge(struct gossip *g, struct turn *t, const struct event_frame *frame,
+                  const struct principal *who)
+{
+    forgery_judge(g->forgery, t, frame, &who->id);
+}
+
 bool gossip_done(const struct gossip *g, struct ack *ret_ack, struct bytes *ret_changed)
 {
     *ret_ack = g->done.ack;
@@ -358,6 +368,7 @@ void gossip_time(struct gossip *g, struct turn *t)
     enter(g, t);
     admit_time(g->admit, t);
     rekey_time(g->rekey, t);
+    forgery_time(g->forgery, t);
     joiner_time(g->joiner, t);
     self_time(g->self, t);
     detect_time(g->detect, t);
@@ -381,6 +392,7 @@ kith_time gossip_deadline(const struct gossip *g)
     kith_time at_us = kith_time_min(joiner_deadline(g->joiner), self_deadline(g->self));
     at_us = kith_time_min(at_us, admit_deadline(g->admit));
     at_us = kith_time_min(at_us, rekey_deadline(g->rekey));
+    at_us = kith_time_min(at_us, forgery_deadline(g->forgery));
     at_us = kith_time_min(at_us, detect_deadline(g->detect));
     at_us = kith_time_min(at_us, member_events_deadline(&g->notes));
     at_us = kith_time_min(at_us, reap_deadline(&g->reaper));

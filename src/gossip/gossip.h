@@ -30,6 +30,9 @@ void gossip_garbage(struct gossip *g, struct turn *t, const struct event_frame *
 
 bool gossip_receive(struct gossip *g, struct turn *t,
                     const struct incoming *in); /* false: not its kind */
+/* After every frame, whichever part took it: deals with its rows that their owners have not signed. */
+void gossip_judge(struct gossip *g, struct turn *t, const struct event_frame *frame,
+                  const struct principal *who);
 /* The frame was a command, done now, that control answers with this payload of a `changed`: it knows how to wait until
  * others have it, too. False: there is nothing to answer. Borrowed until the next frame. */
 bool gossip_done(const struct gossip *g, struct ack *ret_ack, struct bytes *ret_changed);

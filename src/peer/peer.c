@@ -140,6 +140,7 @@ static void receive(struct peer *p, struct turn *t, const struct event_frame *e)
                  stream_gate_receive(p->members, t, &in, e) || receive_gossip(p, t, &in) ||
                  sync_receive(p->sync, t, &in) || control_receive(p->control, t, &in) ||
                  leave_receive(p, t, &in) || info_receive(&p->about, t, &in);
+    gossip_judge(p->gossip, t, e, &in.who);
     if (!known && in.who.kind != PRINCIPAL_KIND_NODE)
         turn_fail(t, &in, FAIL_CODE_BAD_REQUEST, "unknown kind of request: %u",
                   (unsigned)in.envelope->kind);

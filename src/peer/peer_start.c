@@ -1,5 +1,7 @@
 #include "peer/peer_internal.h"
 
+#include "state/owners.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -77,6 +79,8 @@ void peer_start(struct peer *p, const struct event *event)
     state_set_incarnation(p->state, incarnation);
     state_put_local(p->state, bytes_str("node/incarnation"),
                     bytes_of(&incarnation, sizeof(incarnation)));
+    if (!s->insecure)
+        owners_start(p->state, s->sign_secret);
     struct turn t = peer_turn(p, event);
     gossip_start(p->gossip, &t, s);
     control_start(p->control, &t, s);

@@ -404,6 +404,8 @@ void site_event(struct site *s, struct event *event, kith_time now_us)
     trace_step(s, event, now_us);
     if (peer_step(s->peer, event, &w->effects) != 0)
         check_violation(w->check, s->index, now_us, "peer_step failed");
+    if (state_merged(peer_state(s->peer), STATE_FORGED) > 0)
+        check_violation(w->check, s->index, now_us, "takes an honest row for a forgery");
     check_step(w->check, s->index, now_us, &w->effects, peer_state(s->peer), peer_members(s->peer),
                s->disk);
     measure_step(w->measure, s->index, &w->effects, peer_members(s->peer), now_us);

@@ -1,6 +1,7 @@
 #include "state/batch.h"
 
 #include "base/mem.h"
+#include "state/merge.h"
 
 #include <string.h>
 
@@ -195,6 +196,27 @@ kith_time batch_deadline_wall(const struct batch *b)
 
 /* ---- push ---- */
 
+void batch_clear_push(struct batch *b)
+{
+    marks_clear(&b->marks, MARK_PUSH);
+    b->pushed = b->looked_at = 0;
+}
+
+/* A row that is written again leaves the list and joins it at the end. */
+size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max)
+{
+    const struct mark_list *list = &b->marks.lists[MARK_PUSH];
+    size_t n = 0;
+
+    for (; b->looked_at < list->count && n < max; b->looked_at++) {
+        const struct marked *x = list->items[b->looked_at];
+
+        if (x && table_rule(content_table(x->content)) == RULE_OWN)
+            ret[n++] = x->content;
+    }
+    return n;
+}
+
 /* As many as go into one payload; `pushed` moves behind them. */
 static struct rows next_rows(struct batch *b, struct arena *mem)
 {
@@ -228,10 +250,8 @@ bool batch_take_push(struct batch *b, struct buf *ret)
     struct rows rows = next_rows(b, &mem);
     if (rows.records_n > 0)
         rows_encode(ret, &rows);
-    if (b->pushed == list->count) {
-        marks_clear(&b->marks, MARK_PUSH);
-        b->pushed = 0;
-    }
+    if (b->pushed == list->count)
+        batch_clear_push(b);
     arena_deinit(&mem);
     return rows.records_n > 0;
 }

@@ -21,6 +21,7 @@ struct batch {
     uint64_t stored;    /* batches up to this one are on disk */
     struct marks marks; /* rows to store (of dropped ones, to delete), to push, and changed ones */
     size_t pushed;      /* of those to push: already handed out */
+    size_t looked_at;   /* of these: by batch_take_unsigned() */
     struct local_tree locals; /* local rows until they are known to be stored */
     bool fresh;               /* something new since the last batch, not only what failed */
     bool failed;              /* what failed waits to be stored again */
@@ -38,6 +39,9 @@ void batch_replaced(struct batch *b, struct content *c);
 
 bool batch_take(struct batch *b, kith_time wall_us, struct effects *out);
 bool batch_take_push(struct batch *b, struct buf *ret);
+void batch_clear_push(struct batch *b);
+/* Rows of own tables that were written here since the last call, `max` at most. Returns how many. */
+size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max);
 void batch_stored(struct batch *b, uint64_t token);
 /* The batch that has to be on disk for this row to be; 0: it is there. */
 uint64_t batch_of(const struct batch *b, const struct content *c);

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "state/hash.h"
 #include "state/record_view.h"
+#include "state/signature.h"
 
 #include <assert.h>
 #include <stddef.h>
@@ -26,6 +27,7 @@ struct contents {
     struct whole **places; /* by hash of the record */
     size_t places_n;       /* a power of two */
     size_t count;
+    struct signature_memo memo;
 };
 
 static struct whole *whole_of(const struct content *c)
@@ -54,6 +56,11 @@ void contents_free(struct contents *all)
 size_t contents_count(const struct contents *all)
 {
     return all->count;
+}
+
+struct signature_memo *contents_memo(struct contents *all)
+{
+    return &all->memo;
 }
 
 static struct whole **place_of(struct contents *all, uint64_t hash)
@@ -164,22 +171,27 @@ static struct bytes moved(struct bytes view, const uint8_t *from, const uint8_t 
     return bytes_of(to + (view.data - from), view.len);
 }
 
+void row_move(struct row *row, struct bytes to)
+{
+    row->ns = moved(row->ns, row->record.data, to.data);
+    row->key = moved(row->key, row->record.data, to.data);
+    row->value = moved(row->value, row->record.data, to.data);
+    row->record = to;
+    row->content = NULL;
+}
+
 static struct content *new_whole(struct contents *home, const struct row *row)
 {
     struct whole *x =
         mem_alloc(offsetof(struct whole, content) + size_of(row->table, row->record.len));
     struct content *c = &x->content;
-    const uint8_t *from = row->record.data;
 
     fill(c, row);
     c->whole = 1;
     x->home = home;
     x->references = 1;
     x->row = *row;
-    x->row.ns = moved(row->ns, from, c->bytes);
-    x->row.key = moved(row->key, from, c->bytes);
-    x->row.value = moved(row->value, from, c->bytes);
-    x->row.record = bytes_of(c->bytes, row->record.len);
+    row_move(&x->row, bytes_of(c->bytes, row->record.len));
     x->row.content = c;
     return c;
 }

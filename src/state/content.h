@@ -46,6 +46,11 @@ void content_unnote(const struct content *c, void *note, size_t size);
 /* Of a row that a state handed out. */
 struct content *content_of(const struct row *row);
 
+/* The row is read out of `to` from now on, which begins as its record does. */
+void row_move(struct row *row, struct bytes to);
+/* Of all who share: a signature is checked once, too. */
+struct signature_memo *contents_memo(struct contents *all);
+
 /* The row of one that is whole: it stands right before it. */
 static inline const struct row *content_whole(const struct content *c)
 {

@@ -49,14 +49,25 @@ void digest_add(struct digest *d, struct digest_item *item)
     d->digest ^= item->hash;
 }
 
-void digest_remove(struct digest *d, struct digest_item *item)
+static struct sorted_list_place place_of(const struct digest *d, const struct digest_item *item)
 {
     struct sorted_list_place place = sorted_list_from(&d->rows, &rule, &item->key_hash);
 
     while (sorted_list_at(&d->rows, place) != item)
         place = sorted_list_next(&d->rows, place);
-    sorted_list_take(&d->rows, &rule, place);
+    return place;
+}
+
+void digest_remove(struct digest *d, struct digest_item *item)
+{
+    sorted_list_take(&d->rows, &rule, place_of(d, item));
     d->digest ^= item->hash;
+}
+
+void digest_exchange(struct digest *d, struct digest_item *item, struct digest_item *old)
+{
+    sorted_list_replace(&d->rows, &rule, place_of(d, old), item);
+    d->digest ^= old->hash ^ item->hash;
 }
 
 struct digest_item *digest_from(const struct digest *d, uint64_t key_hash,

@@ -39,6 +39,8 @@ struct digest_sum {
 void digest_deinit(struct digest *d); /* does not touch the items */
 void digest_add(struct digest *d, struct digest_item *item);
 void digest_remove(struct digest *d, struct digest_item *item); /* which is in it */
+/* `item` takes the place of `old`, which has the same key hash. */
+void digest_exchange(struct digest *d, struct digest_item *item, struct digest_item *old);
 
 /* Walking by key hash. Good until the next change. */
 struct digest_walk {

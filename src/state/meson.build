@@ -1,4 +1,4 @@
-# Layer 3: replicated tables in memory. Sees libsodium, for its hash.
+# Layer 3: replicated tables in memory. Sees libsodium, for hashes and signatures.
 kith_state = static_library(
     'kith_state',
     files(
@@ -15,8 +15,10 @@ kith_state = static_library(
         'marks.c',
         'member_uri.c', 'members.c',
         'merge.c',
+        'owners.c',
         'record_view.c',
         'restore.c',
+        'signature.c',
         'state.c',
         'state_merge.c',
         'state_read.c',

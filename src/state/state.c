@@ -21,6 +21,7 @@ void state_free(struct state *s)
 {
     if (!s)
         return;
+    owners_free(s);
     timeline_deinit(&s->leases);
     timeline_deinit(&s->tombstones);
     conflicts_deinit(&s->conflicts);
@@ -43,6 +44,7 @@ void state_clock(struct state *s, kith_time wall_us, kith_time now_us)
     s->now_us = now_us;
     table_bury(&s->table);
     arena_reset(s->views);
+    s->refused = NULL;
 }
 
 void state_set_cluster(struct state *s, const struct ulid *cluster)
@@ -121,6 +123,16 @@ static struct content *hold(struct state *s, const struct row *row, struct conte
     return c;
 }
 
+void state_exchange(struct state *s, const struct row *row, struct content *old)
+{
+    struct content *c = content_take(s->config.shared, s->blocks, row);
+
+    leave_times(s, old);
+    table_put(&s->table, c, old);
+    (void)marks_renew(&s->batch.marks, c, /* dropped= */ false);
+    enter_times(s, row, c);
+}
+
 void state_drop(struct state *s, struct content *c)
 {
     struct marks *marks = &s->batch.marks;
@@ -148,6 +160,8 @@ void state_accept(struct state *s, const struct row *row, struct content *old, b
     if (own)
         (void)marks_add(&s->batch.marks, MARK_PUSH, c, /* dropped= */ false);
     forgotten_drop(s, row);
+    if (s->owners)
+        owners_accepted(s, row, old);
 }
 
 struct content *state_find(const struct state *s, const struct row *row)
@@ -264,16 +278,22 @@ void state_put_local(struct state *s, struct bytes name, struct bytes value)
 
 bool state_take_batch(struct state *s, struct effects *out)
 {
+    if (s->owners)
+        owners_sign(s);
     return batch_take(&s->batch, s->wall_us, out);
 }
 
 bool state_take_push(struct state *s, struct buf *ret)
 {
+    if (s->owners)
+        owners_sign(s);
     return batch_take_push(&s->batch, ret);
 }
 
-size_t state_unpushed(const struct state *s, const struct bytes **ret)
+size_t state_unpushed(struct state *s, const struct bytes **ret)
 {
+    owners_sign(s);
+
     const struct mark_list *list = &s->batch.marks.lists[MARK_PUSH];
     struct bytes *records = arena_array(s->views, list->count, sizeof(*records));
     size_t n = 0;
@@ -399,8 +419,7 @@ void state_begin_anew(struct state *s)
             state_drop(s, c);
         }
     }
-    marks_clear(&s->batch.marks, MARK_PUSH);
-    s->batch.pushed = 0;
+    batch_clear_push(&s->batch);
 }
 
 void state_load_collected(struct state *s, struct bytes name, struct bytes value)

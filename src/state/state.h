@@ -84,6 +84,8 @@ enum state_result {
     STATE_AHEAD,     /* the stamp is too far in the future (merge), or its own clock is (put) */
     STATE_OLD,       /* what is held is newer or the same */
     STATE_FROZEN,    /* a row that is never changed once written, with other content */
+    STATE_FORGED,    /* not signed by its owner (owners.h) */
+    STATE_UNPROVEN,  /* that it is its owner's is not known yet; repair brings it again */
     STATE_RESULTS,
 };
 
@@ -177,7 +179,7 @@ bool state_take_batch(struct state *s, struct effects *out);
 bool state_take_push(struct state *s, struct buf *ret);
 /* The records that wait to be pushed, or all that were written here since the last push; in *ret until the next
  * state_clock(). Returns how many. */
-size_t state_unpushed(const struct state *s, const struct bytes **ret);
+size_t state_unpushed(struct state *s, const struct bytes **ret);
 /* The batch that must be on disk before others may hear of this row, for whoever sends rows by other
  * ways than the push list; 0: none. Only rows written here wait: others' are on their writers' disks. */
 uint64_t state_row_token(const struct state *s, const struct row *row);

@@ -3,7 +3,7 @@
 /*
  * How state is divided: state.c has a row's way in and out of the table, and time; state_merge.c decides about
  * records that others sent, state_write.c about what is written here and with which version, state_read.c finds,
- * forgotten.c drops what a node left behind. Internal to these files.
+ * forgotten.c drops what a node left behind, owners.c signs and checks. Internal to these files.
  *
  * Every write takes one way, whether it was made here or came from another peer: row_read() checks it,
  * row_order() decides, state_accept() puts it in.
@@ -13,6 +13,7 @@
 #include "state/conflicts.h"
 #include "state/content.h"
 #include "state/merge.h"
+#include "state/owners.h"
 #include "state/rows_internal.h"
 #include "state/timeline.h"
 
@@ -35,6 +36,8 @@ struct state {
     struct batch batch;
     struct arena *views; /* rows that were handed out since the last state_clock() */
     struct conflicts conflicts;
+    struct owners *owners;                      /* NULL: nothing is signed or checked */
+    struct refused_row *refused, *refused_last; /* in `views` */
     uint64_t merged[STATE_RESULTS];
     struct arena scratch; /* of one call */
 };
@@ -45,6 +48,8 @@ struct state {
  * `old`: what is held of the same key, or NULL. `own`: written here, so others are told. */
 void state_accept(struct state *s, const struct row *row, struct content *old, bool own);
 void state_drop(struct state *s, struct content *c);
+/* The same row in other bytes: no change, and what was still to be done to it stays to be done. */
+void state_exchange(struct state *s, const struct row *row, struct content *old);
 /* What is held of the same key as this row; NULL: nothing. */
 struct content *state_find(const struct state *s, const struct row *row);
 /* As a row that stays readable until the next state_clock(). */
@@ -62,6 +67,18 @@ int state_read(struct state *s, struct row *ret, struct bytes record);
  * most others show, and what is held from that time is written once more, as of when it was written: it must not win
  * over what others have written since. */
 void state_mend(struct state *s);
+/* Now, but later than what was confirmed and collected, and than what others stamped. */
+int64_t state_unconfirmed_ms(const struct state *s);
+/* The next version of an own row, a tombstone too, that says the same. */
+void state_write_again(struct state *s, const struct row *row);
+
+/* ---- owners.c; but for the first, only where there are s->owners ---- */
+
+void owners_free(struct state *s);
+/* A row of an own table that would win. `is_held`: another version is. 0, STATE_FORGED or STATE_UNPROVEN. */
+int owners_judge(struct state *s, const struct row *row, bool is_held, bool believed);
+/* It took the place of `old`, or of nothing. */
+void owners_accepted(struct state *s, const struct row *row, struct content *old);
 
 /* ---- forgotten.c ---- */
 

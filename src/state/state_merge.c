@@ -69,8 +69,13 @@ static bool is_too_early(struct state *s, const struct row *row)
     return false;
 }
 
-/* `own`: it is pushed to others, as what is written here. */
-static int merge(struct state *s, struct bytes record, bool own)
+enum way {
+    TOLD,     /* by another peer */
+    ENTERED,  /* a draft: it is pushed to others, as what is written here */
+    BELIEVED, /* owners_believe() */
+};
+
+static int merge(struct state *s, struct bytes record, enum way way)
 {
     struct row row;
     int r = state_read(s, &row, record);
@@ -89,17 +94,21 @@ static int merge(struct state *s, struct bytes record, bool own)
     const struct row *held = old ? content_row(old, &s->scratch) : NULL;
     if (held && row_order(&row, held, &s->scratch) < 0)
         return refuse_loser(s, &row, held);
+    bool is_signed = s->owners && table_rule(row.table) == RULE_OWN;
+    if (is_signed && (r = owners_judge(s, &row, held != NULL, way == BELIEVED)) != 0)
+        return r;
     if (held && row_conflicts(&row, held, &s->scratch))
         keep(s, held);
     s->late_tombstones += is_late(s, &row);
-    state_accept(s, &row, old, own);
+    /* Drafts come from others, too, and what is pushed of own tables gets this peer's signature. */
+    state_accept(s, &row, old, way == ENTERED && !is_signed);
     return 0;
 }
 
 int state_merge(struct state *s, struct bytes record)
 {
     arena_reset(&s->scratch);
-    int r = merge(s, record, /* own= */ false);
+    int r = merge(s, record, TOLD);
 
     s->merged[r]++;
     return r;
@@ -108,7 +117,13 @@ int state_merge(struct state *s, struct bytes record)
 int state_enter(struct state *s, struct bytes record)
 {
     arena_reset(&s->scratch);
-    return merge(s, record, /* own= */ true);
+    return merge(s, record, ENTERED);
+}
+
+int owners_believe(struct state *s, struct bytes record)
+{
+    arena_reset(&s->scratch);
+    return merge(s, record, BELIEVED);
 }
 
 size_t state_merge_rows(struct state *s, struct bytes payload, bool *ret_ok)

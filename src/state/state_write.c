@@ -64,8 +64,7 @@ static int may_write(struct state *s, enum table_rule rule, const struct row *he
     return 0;
 }
 
-/* Later than what was confirmed and collected, and than what others stamped: so nobody waits for it with those. */
-static int64_t deletion_ms(const struct state *s)
+int64_t state_unconfirmed_ms(const struct state *s)
 {
     int64_t ms = s->wall_us / KITH_MS;
     int64_t stamped_ms = hlc_wall_us(s->hlc.last) / KITH_MS;
@@ -75,9 +74,14 @@ static int64_t deletion_ms(const struct state *s)
     return s->collected_ms >= ms ? s->collected_ms + 1 : ms;
 }
 
-/* The record, encoded, as a row that would win now; *ret_old is what is held. `unseen`: whoever wrote it did not know
- * of that. */
-static int compose(struct state *s, struct record *record, uint64_t major, bool unseen,
+enum manner {
+    AS_USUAL,
+    UNSEEN, /* whoever wrote it did not know of what is held */
+    AGAIN,  /* it says what is held, be that a tombstone */
+};
+
+/* The record, encoded, as a row that would win now; *ret_old is what is held. */
+static int compose(struct state *s, struct record *record, uint64_t major, enum manner manner,
                    struct buf *encoded, struct row *ret, struct content **ret_old)
 {
     struct wire_error err;
@@ -91,17 +95,17 @@ static int compose(struct state *s, struct record *record, uint64_t major, bool 
     enum table_rule rule = table_rule(record->table);
     struct content *old = table_find(&s->table, record->table, record->namespace, record->key);
     const struct row *held = old ? content_row(old, &s->scratch) : NULL;
-    int r = may_write(s, rule, held, record, major);
+    int r = manner == AGAIN ? 0 : may_write(s, rule, held, record, major);
     if (r != 0)
         return r;
     record->version = record->table == TABLE_ID_ADMISSION && state_clock_ahead(s)
                           ? (struct version){0, next_admission(s, held)}
                           : next_version(s, rule, held, major);
-    if (!unseen)
+    if (manner != UNSEEN)
         row_build_on(record, held, &s->scratch);
-    if (held && (record->flags & ROW_TOMBSTONE)) {
-        record->expires_ms = held->expires_ms;
-        record->deleted_ms += deletion_ms(s);
+    if (record->flags & ROW_TOMBSTONE) {
+        record->expires_ms = held ? held->expires_ms : record->expires_ms;
+        record->deleted_ms += state_unconfirmed_ms(s); /* so nobody waits for it with those */
     }
     record_encode(encoded, record);
     r = row_read(ret, buf_bytes(encoded), &s->config.cluster, &s->scratch);
@@ -111,12 +115,12 @@ static int compose(struct state *s, struct record *record, uint64_t major, bool 
     return r;
 }
 
-static int write_row(struct state *s, struct record *record, uint64_t major)
+static int write_row(struct state *s, struct record *record, uint64_t major, enum manner manner)
 {
     struct buf encoded = {0};
     struct content *old;
     struct row row;
-    int r = compose(s, record, major, /* unseen= */ false, &encoded, &row, &old);
+    int r = compose(s, record, major, manner, &encoded, &row, &old);
 
     if (r == 0)
         state_accept(s, &row, old, /* own= */ true);
@@ -129,14 +133,25 @@ int state_put(struct state *s, enum table_id table, struct bytes key, struct byt
 {
     struct record record = {.table = table, .key = key, .value = value, .expires_ms = expires_ms};
 
-    return write_row(s, &record, major);
+    return write_row(s, &record, major, AS_USUAL);
 }
 
 int state_delete(struct state *s, enum table_id table, struct bytes key, uint64_t major)
 {
     struct record record = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
 
-    return write_row(s, &record, major);
+    return write_row(s, &record, major, AS_USUAL);
+}
+
+void state_write_again(struct state *s, const struct row *row)
+{
+    struct record record = {.table = row->table,
+                            .key = row->key,
+                            .value = row->value,
+                            .flags = row->flags,
+                            .expires_ms = row->expires_ms};
+
+    (void)write_row(s, &record, /* major= */ 0, AGAIN);
 }
 
 int state_replace(struct state *s, enum table_id table, struct bytes key, struct bytes value)
@@ -148,7 +163,7 @@ int state_replace(struct state *s, enum table_id table, struct bytes key, struct
     struct buf encoded = {0};
     struct content *old;
     struct row row;
-    int r = compose(s, &record, /* major= */ 0, /* unseen= */ true, &encoded, &row, &old);
+    int r = compose(s, &record, /* major= */ 0, UNSEEN, &encoded, &row, &old);
 
     if (r == 0)
         r = state_enter(s, buf_bytes(&encoded));
@@ -171,8 +186,7 @@ int state_draft(struct state *s, enum table_id table, struct bytes key, struct b
     }
     if (state_clock_ahead(s)) /* whatever the table: those who decide go by their clock as well */
         return STATE_AHEAD;
-    int r =
-        compose(s, &record, state_major(s, table, key) + 1, /* unseen= */ false, ret, &row, &old);
+    int r = compose(s, &record, state_major(s, table, key) + 1, AS_USUAL, ret, &row, &old);
 
     return r == 0 && state_is_ahead(s, buf_bytes(ret)) ? STATE_AHEAD : r;
 }

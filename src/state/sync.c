@@ -6,6 +6,7 @@
 #include "state/sync.h"
 
 #include "base/mem.h"
+#include "state/owners.h"
 #include "state/sync_internal.h"
 
 #include <string.h>
@@ -192,6 +193,7 @@ bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->kind < WIRE_SYNC_COMPARE || in->envelope->kind > WIRE_SYNC_TAKEN)
         return false;
+    owners_sign(t->state); /* any row may be sent now */
     const struct member *sender = members_get(s->members, &in->envelope->sender);
     if (in->who.kind != PRINCIPAL_KIND_NODE || (sender && sender->forgotten))
         s->counts

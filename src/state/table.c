@@ -28,6 +28,8 @@ static struct row_key key_of(const struct content *c)
 
 /* Kept for the next ones; after very many, given back. */
 #define FRESH_KEPT 64u
+/* So many pointers are compared sooner than one place is found by keys. */
+#define FRESH_SEARCHED 512u
 
 static int compare_fresh(const void *a, const void *b)
 {
@@ -127,25 +129,41 @@ void table_keep_readable(struct table *t, struct content *content)
     t->morgue[t->morgue_n++] = content;
 }
 
+/* A row that is signed is replaced right after it came, which need not have all others sorted. False: it is not among
+ * the latest. */
+static bool replace_fresh(struct table_rows *rows, struct content *c, const struct content *old)
+{
+    for (uint32_t i = rows->fresh_n; i-- > 0 && rows->fresh_n - i <= FRESH_SEARCHED;) {
+        if (rows->fresh[i] == old) {
+            rows->fresh[i] = c;
+            return true;
+        }
+    }
+    return false;
+}
+
 static void replace(struct table *t, struct content *c, struct content *old)
 {
-    struct sorted_list *rows = ordered(t, content_table(c));
-    struct row_key key = key_of(c);
-    struct sorted_list_place place = sorted_list_from(rows, &rule, &key);
+    if (!replace_fresh(&t->rows[content_table(c)], c, old)) {
+        struct sorted_list *rows = ordered(t, content_table(c));
+        struct row_key key = key_of(c);
+        struct sorted_list_place place = sorted_list_from(rows, &rule, &key);
 
-    assert(sorted_list_at(rows, place) == old);
-    sorted_list_replace(rows, &rule, place, c);
-    digest_remove(&t->digest, &old->digest);
+        assert(sorted_list_at(rows, place) == old);
+        sorted_list_replace(rows, &rule, place, c);
+    }
+    digest_exchange(&t->digest, &c->digest, &old->digest);
     table_keep_readable(t, old);
 }
 
 void table_put(struct table *t, struct content *c, struct content *old)
 {
     assert(content_table(c) < TABLE_COUNT);
-    if (old)
+    if (old) {
         replace(t, c, old);
-    else
-        add_fresh(&t->rows[content_table(c)], c);
+        return;
+    }
+    add_fresh(&t->rows[content_table(c)], c);
     digest_add(&t->digest, &c->digest);
 }
 

@@ -3,7 +3,7 @@
 
 Three hosts of the release are upgraded one after the other; changes are made at either side in between, each `kith` asks both
 kinds of daemons, and libkith of each reads both kinds of lookup files. Then a host of the release joins the new ones. No
-instance is started again meanwhile.
+instance is started again meanwhile. At last two hosts go back to the release, and forward again.
 """
 import os
 import signal
@@ -112,6 +112,25 @@ def join_old(cluster):
     expect("processes that were started again or ended", {i: p for i, p in before.items() if after.get(i) != p}, {})
 
 
+def go_back(cluster):
+    """Hosts that signed their rows go back to the release, after a stop or a crash, and forward again: no row is refused"""
+    for old in (True, False):
+        for peer, how in zip(cluster.peers[:2], (signal.SIGTERM, signal.SIGKILL)):
+            peer.signal(how)
+            peer.wait_end(30)
+            peer.old = old
+            peer.start()
+            cluster.wait_alive(30)
+            scale(cluster, peer, 5)
+            scale(cluster, cluster.peers[2], 4)
+    upgraded = cluster.peers[:3]  # the release keeps no rows of tables that it does not know
+    wait("these to hold the same rows", lambda: len({peer.ask("info")["digest"] for peer in upgraded}) == 1, 60)
+    with open(cluster.peers[2].log, encoding="utf-8") as file:
+        log = file.read()
+    expect("hosts that went back", log.count("has gone back to a version that does not sign"), 2)
+    expect("senders that are named", log.count("sends a row in the name of"), 0)
+
+
 def all_members_decide(cluster):
     """While a host of the release lives all members that are known have a vote, at whichever host one asks"""
     cluster.start("--insecure")
@@ -150,7 +169,7 @@ def voters_decide(cluster):
 def main():
     release = os.path.abspath(sys.argv[1])
     with Mixed(release) as cluster, Mixed(release, peers=3, net="127.2.92", secure=False) as other:
-        return story(*on(cluster, start_old, upgrade, join_old), *on(other, all_members_decide, voters_decide))
+        return story(*on(cluster, start_old, upgrade, join_old, go_back), *on(other, all_members_decide, voters_decide))
 
 
 if __name__ == "__main__":

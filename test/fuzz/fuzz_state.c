@@ -1,10 +1,13 @@
 /*
  * What other peers may send to the tables: records of all kinds, whole, damaged or made up, and the frames
- * of anti-entropy. Afterwards the digest is that of the rows that are held.
+ * of anti-entropy. Afterwards the digest is that of the rows that are held. And a signed record of which anything was
+ * changed never passes.
  */
 #include "rows.h"
 #include "state/rows_internal.h"
+#include "state/signature.h"
 #include "state/sync.h"
+#include "trust/keys.h"
 
 #include <assert.h>
 #include <string.h>
@@ -96,6 +99,39 @@ static void check_digest(const struct state *s)
     assert(digest == state_digest(s) && count == state_count(s));
 }
 
+/* The input is laid over a signed record from some place on, and may go beyond its end. */
+static void check_signature(struct input in)
+{
+    static struct signature_memo memo;
+    static struct sign_pair pair;
+    static struct arena kept;
+    static struct bytes good[3];
+    struct arena mem = {0};
+    struct buf record = {0};
+    int64_t at_ms;
+
+    if (good[0].len == 0) {
+        record_encode(&record, &(struct record){.namespace = bytes_str(STATE_NAMESPACE),
+                                                .table = TABLE_ID_COORD,
+                                                .origin = id_of(1)});
+        good[0] = good[1] = good[2] = buf_bytes(&record);
+        keys_sign_pair(&pair, &(struct key32){{1}});
+        signature_make(good, 3, WALL / KITH_MS, pair.secret, &kept);
+        buf_reset(&record);
+    }
+    buf_append(&record, good[2].data, good[2].len);
+    size_t at = take(&in) % record.len;
+    for (struct bytes over = take_bytes(&in); over.len > 0; over.data++, over.len--, at++) {
+        if (at == record.len)
+            buf_byte(&record, 0);
+        record.data[at] = *over.data;
+    }
+    bool passes = signature_check(buf_bytes(&record), &pair.public_key, &memo, &mem, &at_ms) == 0;
+    assert(passes == bytes_equal(buf_bytes(&record), good[2]));
+    buf_deinit(&record);
+    arena_deinit(&mem);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct input in = {data, size};
@@ -106,6 +142,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct post post = {.cluster = id_of(200), .self = id_of(1), .boot = id_of(9)};
     struct turn t = {.state = s, .out = &out, .post = &post};
 
+    check_signature(in);
     while (in.left > 0) {
         one_step(&in, s, sync, &t);
         effects_reset(&out);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "control/catalog/service_status.h"
 #include "control/common/context.h"
+#include "state/owners.h"
 #include "wire/text.h"
 
 #include <string.h>
@@ -72,6 +73,8 @@ static void add_record(struct confirm_rows *r, struct bytes record)
 void confirm_row(struct confirm_rows *r, const struct turn *t, enum table_id table,
                  struct bytes key)
 {
+    owners_sign(t->state);
+
     const struct row *row = state_held(t->state, table, key);
 
     if (row)

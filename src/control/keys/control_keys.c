@@ -10,6 +10,7 @@
 #include "control/keys/keyops.h"
 #include "control/keys/proposer_decide.h"
 #include "control/placement/place.h"
+#include "state/owners.h"
 #include "wire/text.h"
 
 #include <string.h>
@@ -386,7 +387,11 @@ static void name_sessions(struct key_store *store, struct context *c, struct tur
     request->records_n = 0;
     for (uint32_t i = 0; i < request->ops_n; i++) {
         const struct ulid *id = &request->ops[i].session;
-        const struct row *row = ulid_is_zero(id) ? NULL : sessions_find(store, c, t, id);
+
+        if (ulid_is_zero(id))
+            continue;
+        owners_sign(t->state);
+        const struct row *row = sessions_find(store, c, t, id);
 
         if (row)
             records[request->records_n++] = row->record;

@@ -45,6 +45,7 @@ struct broadcast {
     struct origins origins;
     struct message_tree messages;
     struct message *oldest, *newest;
+    struct message *arrived; /* in this frame, and not sent on yet */
     uint32_t messages_n;
     size_t bytes;
     struct missing missing;
@@ -304,8 +305,18 @@ static void take_cast(struct broadcast *s, struct turn *t, const struct incoming
     m->there = from | (l ? l->announced : 0);
     if (l)
         missing_drop(&s->missing, l);
-    pass_on(s, t, m);
+    s->arrived = m;
     *ret_new = *cast;
+}
+
+void broadcast_pass_on(struct broadcast *s, struct turn *t, bool with_rows)
+{
+    if (!s->arrived)
+        return;
+    if (!with_rows)
+        s->arrived->cast.records_n = 0;
+    pass_on(s, t, s->arrived);
+    s->arrived = NULL;
 }
 
 /* Drawn once: of those that are cut off together the first to pull provides for the others. */

@@ -58,9 +58,13 @@ void broadcast_say(struct broadcast *s, struct turn *t, const struct bytes *reco
                    uint32_t records_n);
 
 /* cast: *ret_rows are the rows to be taken in, none when it came before; they live in `mem`. have, graft: as
- * they are. False: another kind. */
+ * they are. False: another kind. broadcast_pass_on() has to follow. */
 bool broadcast_receive(struct broadcast *s, struct turn *t, const struct incoming *in,
                        struct arena *mem, struct cast *ret_new);
+
+/* Sends on what was new in that frame, if anything. Without its rows when some were not signed by their owners: whoever
+ * sends those is named. The others are left to repair then. */
+void broadcast_pass_on(struct broadcast *s, struct turn *t, bool with_rows);
 
 void broadcast_gone(struct broadcast *s, int slot);
 /* Another neighbour: told what is fresh. */

@@ -163,8 +163,9 @@ void overlay_link(struct overlay *o, struct turn *t, const struct event_link *li
 
 /* ---- frames ---- */
 
-/* One record of another's. Counted and named by what is wrong; the rest of the frame is still good. */
-static void take(struct overlay *o, struct turn *t, const struct incoming *in, struct bytes record)
+/* One record of another's. Counted and named by what is wrong; the rest of the frame is still good. False:
+ * its owner has not signed it, see membership/forgery.h. */
+static bool take(struct overlay *o, struct turn *t, const struct incoming *in, struct bytes record)
 {
     struct refusal_log *refusal_log = &o->core->refusal_log;
     o->core->counts.rows_received++;
@@ -187,9 +188,13 @@ static void take(struct overlay *o, struct turn *t, const struct incoming *in, s
         refusal_log_refuse(refusal_log, t, REFUSAL_AHEAD, in->from,
                            "sends a row from the future: are the hosts' clocks right?");
         break;
+    case STATE_FORGED:
+    case STATE_UNPROVEN:
+        return false;
     default: /* old news */
         break;
     }
+    return true;
 }
 
 static void take_all(struct overlay *o, struct turn *t, const struct incoming *in,
@@ -199,7 +204,7 @@ static void take_all(struct overlay *o, struct turn *t, const struct incoming *i
         return;
     o->core->pushed = true;
     for (uint32_t i = 0; i < n; i++)
-        take(o, t, in, records[i]);
+        (void)take(o, t, in, records[i]);
 }
 
 /* Neighbours get the beacon of a new round now. */
@@ -241,9 +246,10 @@ static bool take_spread(struct overlay *o, struct turn *t, const struct incoming
 {
     struct arena mem = {0};
     struct cast cast;
-    bool known = broadcast_receive(o->spread, t, in, &mem, &cast);
+    bool known = broadcast_receive(o->spread, t, in, &mem, &cast), good = true;
     for (uint32_t i = 0; i < cast.records_n; i++)
-        take(o, t, in, cast.records[i]);
+        good = take(o, t, in, cast.records[i]) && good;
+    broadcast_pass_on(o->spread, t, good);
     arena_deinit(&mem);
     return known;
 }

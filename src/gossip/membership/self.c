@@ -5,6 +5,7 @@
 #include "base/token_bucket.h"
 #include "gossip/detector/rings.h"
 #include "gossip/membership/rejoin.h"
+#include "state/owners.h"
 
 #define ANNOUNCE_TO    3
 #define ANNOUNCE_FIRST (300 * KITH_MS)
@@ -91,6 +92,7 @@ void self_start(struct self *s, struct turn *t, const struct event_start *start)
 static void write_row(struct self *s, struct turn *t)
 {
     struct buf value = {0};
+    owners_describe(t->state, &s->row);
     member_row_encode(&value, &s->row);
     int r = state_put(t->state, TABLE_ID_MEMBER, ulid_bytes(&s->core->self), buf_bytes(&value),
                       /* major= */ 0, /* expires_ms= */ 0);
@@ -369,6 +371,13 @@ static void own_row(struct self *s, struct turn *t, const struct row *row)
              !ulid_equal(&other.boot, &s->core->boot))
         raise(s, t, row->version.major, "another process wrote this peer's member row");
     arena_deinit(&mem);
+}
+
+void self_disown(struct self *s, struct turn *t, uint64_t incarnation)
+{
+    if (s->core->member && !s->core->leaving && incarnation >= state_incarnation(t->state) &&
+        incarnation <= state_incarnation(t->state) + STATE_INCARNATION_LEAP)
+        raise(s, t, incarnation, "there is a row in this peer's name that it has not signed");
 }
 
 void self_changed(struct self *s, struct turn *t, const struct row *row)

@@ -38,6 +38,8 @@ void self_leave(struct self *s, struct turn *t, kith_time back_us);
 bool self_receive(struct self *s, struct turn *t, const struct incoming *in);
 /* A row about oneself in table member or verdict changed. */
 void self_changed(struct self *s, struct turn *t, const struct row *row);
+/* Somebody holds a row in this peer's name, of this incarnation, that it has not signed: it rises above that. */
+void self_disown(struct self *s, struct turn *t, uint64_t incarnation);
 /* Its own member row, at once, to this bulk URI. */
 void self_tell(struct self *s, struct turn *t, struct bytes bulk_uri);
 /* The same to whoever let this peer in, on the connection on which it said hello. */

@@ -241,6 +241,7 @@ static void frame_event(struct node *n, struct turn *t, const struct event_frame
         sync_receive(n->sync, t, &in);
     else if (gossip_done(n->gossip, &ack, &changed)) /* in a peer, control answers */
         turn_reply(t, &in, WIRE_CHANGED, changed, state_unstored(t->state));
+    gossip_judge(n->gossip, t, e, &in.who);
 }
 
 static void write_count(struct node *n, struct turn *t)
@@ -297,6 +298,10 @@ void node_step(struct cluster *c, size_t i, struct event *event)
         buf_reset(&rows);
     }
     effects_wait(&out, before);
+    if (n->push.len > 0) {
+        rows_encode(&rows, &(struct rows){.records = &n->push, .records_n = 1});
+        gossip_broadcast(n->gossip, &t, buf_bytes(&rows));
+    }
     buf_deinit(&rows);
     state_take_batch(n->state, &out);
     n->deadline_us = kith_time_min(gossip_deadline(n->gossip), sync_deadline(n->sync));

@@ -25,6 +25,9 @@ struct cluster {
     unsigned loss_of[CLUSTER_MAX];      /* the same for what one sends and hears, on top */
     bool cut[CLUSTER_MAX][CLUSTER_MAX]; /* from, to: frames wait for the cut to end, as TCP does */
     bool insecure, wan;
+    bool
+        signs[CLUSTER_MAX]; /* from its next start on, as a peer does; else as the release before */
+    kith_time tombstones_us; /* period of their collection; 0: the default */
     unsigned net; /* the hosts' addresses are 127.0.NET.I+1; may change while all are down */
     kith_time clock_us[CLUSTER_MAX]; /* a host's clock is so far ahead; negative: behind */
     size_t ways;                     /* that each node advertises: tcp, ws, ipc; 1 at first */
@@ -65,6 +68,8 @@ void node_leave(struct cluster *c, size_t i);
 void node_clone(struct cluster *c, size_t i, size_t copy);
 void node_write(struct cluster *c, size_t i,
                 const char *service); /* the count of a service by this name, a row for everybody */
+/* It tells everybody of this record, by the ways of its own rows, whatever the record is. */
+void node_push(struct cluster *c, size_t i, struct bytes record);
 void node_wipe(struct cluster *c, size_t i); /* its data folder is emptied; its id is a new one */
 void cluster_cut(struct cluster *c, size_t from, size_t to, bool cut); /* both ways */
 void cluster_split(struct cluster *c, size_t first, bool cut); /* 0..first-1 from the rest */

@@ -72,6 +72,7 @@ struct node {
     kith_time last_us[DOORS][2][CLUSTER_MAX];
     size_t subscribed_way[CLUSTER_MAX];
     struct ulid write; /* the service whose count the next step writes; zero: none */
+    struct bytes push; /* a record that the next step pushes */
     char *lines[LINES_MAX];
     size_t lines_n;
     struct buf answer;

@@ -1,6 +1,7 @@
 #include "cluster_internal.h"
 
 #include "base/mem.h"
+#include "state/owners.h"
 #include "test.h"
 #include "wire/frame.h"
 
@@ -209,6 +210,8 @@ static void new_machine(struct cluster *c, size_t number, const struct event_sta
     state_clock(n->state, cluster_wall(c) + c->clock_us[number], 0);
     for (size_t i = 0; i < s->records_n; i++)
         assert_int_equal(state_load(n->state, s->records[i]), 0);
+    for (size_t i = 0; i < s->locals_n; i++)
+        state_load_collected(n->state, s->locals[i].name, s->locals[i].value);
     static const enum table_id tables[] = {TABLE_ID_MEMBER, TABLE_ID_VERDICT};
     for (size_t i = 0; i < 2; i++) {
         struct member before;
@@ -218,6 +221,8 @@ static void new_machine(struct cluster *c, size_t number, const struct event_sta
     }
     state_put_local(n->state, bytes_str("node/incarnation"),
                     bytes_of(&incarnation, sizeof(incarnation)));
+    if (c->signs[number])
+        owners_start(n->state, n->sign.secret);
 }
 
 void node_start(struct cluster *c, size_t i)
@@ -265,6 +270,7 @@ void node_start(struct cluster *c, size_t i)
                               .tags = &n->tag,
                               .tags_n = n->tag.key.len > 0,
                               .wan = c->wan,
+                              .tombstones_us = c->tombstones_us,
                               .insecure = c->insecure,
                               .sign_public = n->sign.public_key};
     memcpy(s->sign_secret, n->sign.secret, sizeof(s->sign_secret));
@@ -324,6 +330,13 @@ void node_write(struct cluster *c, size_t i, const char *service)
     struct ulid *id = &c->nodes[i]->write;
     memcpy(id->b, service, strlen(service) < sizeof(id->b) ? strlen(service) : sizeof(id->b));
     node_step(c, i, &(struct event){.kind = EVENT_TIME});
+}
+
+void node_push(struct cluster *c, size_t i, struct bytes record)
+{
+    c->nodes[i]->push = record;
+    node_step(c, i, &(struct event){.kind = EVENT_TIME});
+    c->nodes[i]->push = (struct bytes){0};
 }
 
 void node_clone(struct cluster *c, size_t i, size_t copy)

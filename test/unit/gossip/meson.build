@@ -3,7 +3,7 @@ unit_modules = [
     'common/transports',
     'detector/detect', 'detector/failure_quorum', 'detector/rings', 'detector/local_health', 'detector/probe_state',
     'membership/admit', 'membership/tombstone_gc', 'membership/hello', 'membership/joiner', 'membership/member_events',
-    'membership/reap', 'membership/rekey', 'membership/gossip_request',
+    'membership/forgery', 'membership/reap', 'membership/rekey', 'membership/gossip_request',
     'overlay/nearby', 'overlay/neighbours', 'overlay/scout',
     'broadcast/overlay', 'broadcast/relay', 'broadcast/broadcast', 'broadcast/broadcast_tree',
     'topics/fanout', 'topics/meter', 'topics/topic_batching', 'topics/seen', 'topics/topics',

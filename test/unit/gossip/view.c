@@ -125,6 +125,7 @@ static bool receive(struct view *v, unsigned from, enum wire_kind kind)
     if (!neighbours_receive(&v->links, &v->turn, &in) &&
         !broadcast_tree_receive(&v->tree, &v->turn, &in, neighbours_slot(&v->links, &in.who.id)))
         assert_true(broadcast_receive(v->spread, &v->turn, &in, &mem, &cast));
+    broadcast_pass_on(v->spread, &v->turn, /* with_rows= */ true);
     bool news = cast.records_n > 0;
     arena_deinit(&mem);
     buf_reset(&v->payload);

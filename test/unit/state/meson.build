@@ -5,6 +5,6 @@ state_rows_dep = declare_dependency(
     dependencies: [kith_state_dep, cmocka],
 )
 
-unit_modules = ['content', 'digest', 'hash', 'journal', 'loads', 'members', 'merge', 'restore', 'state', 'sync', 'table', 'turn']
+unit_modules = ['content', 'digest', 'hash', 'journal', 'loads', 'members', 'merge', 'restore', 'signature', 'state', 'sync', 'table', 'turn']
 unit_sources = files('pipes.c')
-unit_deps = [state_rows_dep]
+unit_deps = [state_rows_dep, kith_trust_dep]

@@ -1,0 +1,60 @@
+#ifndef KITH_STATE_OWNERS_H
+#define KITH_STATE_OWNERS_H
+/*
+ * Owners' signatures: a row of an own table is taken only if the node whose id opens its key has signed it. Rows of
+ * shared tables carry none, since every member may write them in its own name. A state that was given no key, as in a
+ * cluster without keys, neither signs nor checks.
+ *
+ * Signing. What this peer wrote to own tables is signed together (signature.h) when a batch goes to the disk, and the
+ * signed records take the places of the others. Whoever sends such rows before that calls owners_sign() first. The
+ * member row, which travels by many ways, is signed as it is written.
+ *
+ * Checking. A node's member row names its key, and from which incarnation on it has signed. The first such row needs an
+ * admission of that key for that node; from then on, while it is held, a row of the node that would win is
+ *
+ *     of an incarnation before that      taken: an earlier release wrote it. The node has written those that it holds
+ *                                        again, signed, so they cannot be overwritten
+ *     signed by the key                  taken, unless it is OWNERS_REPLAYED
+ *     unsigned, of a later incarnation   OWNERS_UNSIGNED; so is a member row of the same
+ *     anything else                      OWNERS_FORGED
+ *
+ * Of a node whose member row is not held, or names no key, all is taken. When such a row comes, what was taken is
+ * checked, and dropped where it fails, so that it does not matter in which order rows arrive.
+ *
+ * Does not decide what is done about a refused row: src/gossip/membership/forgery.h.
+ */
+#include "state/signature.h"
+#include "state/state.h"
+
+/* From now on this state signs and checks. After what was stored is loaded and the incarnation is set. At the first
+ * start with signatures it checks what it holds, and writes its own rows again. */
+void owners_start(struct state *s, const uint8_t secret[SIGNATURE_SECRET_BYTES]);
+/* Fills in what this peer's member row says of its signatures. */
+void owners_describe(const struct state *s, struct member_row *row);
+/* Signs what was written to own tables and is not signed yet. Rows that were read before stay readable, and unsigned. */
+void owners_sign(struct state *s);
+
+enum owners_doubt {
+    OWNERS_FORGED,   /* its owner cannot have written it */
+    OWNERS_UNSIGNED, /* true only if its owner has gone back to a release without signatures */
+    /* Nothing is held of it, and it was signed before tombstones that were collected: it was deleted, unless this peer
+     * has missed it all that time. */
+    OWNERS_REPLAYED,
+};
+
+struct refused_row {
+    enum owners_doubt doubt;
+    struct row row;
+    struct refused_row *next;
+};
+
+/* What state_merge() has refused for these reasons in this step and since the last call, oldest first; NULL: nothing.
+ * Readable until the next state_clock(). */
+const struct refused_row *owners_take_refused(struct state *s);
+/* As state_merge(), on the word of somebody who knows: a replayed row is taken, and so is an unsigned member row, after
+ * which the node's other rows are. What is forged never is. */
+int owners_believe(struct state *s, struct bytes record);
+/* A refused row in this peer's own name: it writes the next version of what it holds of that key, or a tombstone. */
+void owners_overrule(struct state *s, const struct row *refused);
+
+#endif
