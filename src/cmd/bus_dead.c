@@ -1,5 +1,4 @@
 /* Dead letters: what they need, and how people bring them back. bus_move.c moves them. */
-#include "cmd/bus_growing.h"
 #include "cmd/bus_rule.h"
 #include "cmd/bus_sweep.h"
 #include "cmd/kith_ask.h"
@@ -303,7 +302,7 @@ static int check_known(struct bus_link *b, const char *name)
         return info ? KITH_DONE : KITH_FAILED;
     if (refusal.code != 404)
         return kith_failed("%s: %s", name, refusal.text);
-    return bus_growing_told(b->k, bytes_str(name))
+    return bus_growing_told(b, bytes_str(name))
                ? KITH_FAILED
                : kith_failed("there is no queue %s: `kith queue` lists them", name);
 }

@@ -9,12 +9,11 @@
  * 4. Each comes back with its own subjects, and its snapshot is called NAME.restored. Its files go when all three
  *    servers have it.
  *
- * Whatever ends in between goes on when the same is said again.
+ * Whatever ends in between goes on when the same is said again, with the same folder (bus_growing.h).
  */
 #include "cmd/bus_grow.h"
 
 #include "base/subject.h"
-#include "cmd/bus_growing.h"
 #include "cmd/bus_rule.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_wait.h"
@@ -47,9 +46,15 @@ int grow_cannot(const char *what, const char *path, int error)
 static int park(struct bus_link *b, const char *name, const json_t *config)
 {
     struct buf path = {0};
+    const char *first = json_string_value(json_array_get(json_object_get(config, "subjects"), 0));
+    bool known = access(grow_path(&path, b->k, name, "json"), F_OK) == 0;
     int status = KITH_DONE;
 
-    if (access(grow_path(&path, b->k, name, "json"), F_OK) != 0) {
+    if (!known && first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
+        status = kith_failed(
+            "%s was closed by a growth with another folder, which alone has its subjects: run that one again, or remove %s",
+            name, name);
+    } else if (!known) {
         char *text = json_dumps(config, JSON_INDENT(2));
         int r = file_write(buf_cstr(&path), bytes_str(text), 0600);
 
@@ -198,12 +203,22 @@ static int save_all(struct bus_link *b)
     if (status == KITH_DONE)
         return status;
     bus_close(b); /* it may be what is wrong */
-    if (bus_open(b, b->k) == KITH_DONE && for_all(b, unpark_one) == KITH_DONE)
+    if (bus_open(b, b->k) == KITH_DONE && for_all(b, unpark_one) == KITH_DONE &&
+        !grow_has_streams(b->k))
         kith_tell("the message bus stays as it was");
     return status;
 }
 
 /* ---- three servers ---- */
+
+static bool carries(const struct member_info *m)
+{
+    for (uint32_t i = 0; i < m->tags_n; i++) {
+        if (bytes_equal_str(m->tags[i].key, BUS_TAG) && bytes_equal_str(m->tags[i].value, "on"))
+            return true;
+    }
+    return false;
+}
 
 /* Else the three would never have a majority. */
 static int check_hosts(struct kith *k)
@@ -211,23 +226,29 @@ static int check_hosts(struct kith *k)
     int status;
     const struct member_list *all =
         ask(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+    struct bytes down = {0};
     uint32_t n = 0;
 
-    for (uint32_t i = 0; all && i < all->members_n; i++) {
-        const struct member_info *m = &all->members[i];
-
-        for (uint32_t t = 0; m->state == MEMBER_STATE_ALIVE && t < m->tags_n; t++)
-            n +=
-                bytes_equal_str(m->tags[t].key, BUS_TAG) && bytes_equal_str(m->tags[t].value, "on");
-    }
     if (!all)
         return status;
-    return n >= BUS_SERVERS
-               ? KITH_DONE
-               : kith_failed(
-                     "%u live hosts may carry messages, three have to: write `messages: on` "
-                     "into their kithd.yaml, and restart their daemons",
-                     n);
+    for (uint32_t i = 0; i < all->members_n; i++) {
+        const struct member_info *m = &all->members[i];
+
+        if (carries(m) && m->state == MEMBER_STATE_ALIVE)
+            n++;
+        else if (carries(m) && m->state != MEMBER_STATE_LEFT)
+            down = m->name;
+    }
+    if (n >= BUS_SERVERS)
+        return KITH_DONE;
+    if (down.len)
+        return kith_failed(
+            "the host " BYTES_FMT
+            " does not answer, and the bus needs three to grow: run this again once it is back, or another host has taken its place",
+            BYTES_ARG(down));
+    return kith_failed("%u live hosts may carry messages, three have to: write `messages: on` "
+                       "into their kithd.yaml, and restart their daemons",
+                       n);
 }
 
 /* The part of the configuration that several servers have, behind what this service's file has now. */
@@ -326,10 +347,49 @@ static int change_helpers(struct kith *k, enum command_kind kind)
         struct change request = {
             .id = ask_fresh_id(), .kind = kind, .service = bytes_str(names[i])};
 
-        if (bus_has_service(k, names[i]) && ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
+        if (!bus_has_service(k, names[i]))
+            continue;
+        kith_tell("%s %s", kind == COMMAND_KIND_STOP ? "stopping" : "starting", names[i]);
+        if (ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
             status = wait_for_command(k, &request.id, ask_now() + GROW_WAIT_US);
     }
     return status;
+}
+
+/* From one server with all streams to three without any. */
+static int empty_and_convert(struct bus_link *b)
+{
+    struct kith *k = b->k;
+    int status = change_helpers(k, COMMAND_KIND_STOP);
+
+    bus_renew(b);
+    if (status == KITH_DONE)
+        status = save_all(b);
+    if (status == KITH_DONE)
+        status = for_all(b, remove_one);
+    bus_close(b);
+    if (status == KITH_DONE)
+        status = convert(k);
+    if (status == KITH_DONE)
+        status = bus_open(b, k);
+    if (status == KITH_DONE && !nats_server(b->nats)->clustered)
+        return kith_failed("a server still runs on its own: `kith why " BUS_SERVICE "` says why");
+    return status;
+}
+
+/* It is over, well or not, once the folder has no stream any more. */
+static int end_growth(struct kith *k, int status)
+{
+    if (grow_has_streams(k)) {
+        kith_tell("streams that are missing now are safe in %s: say the same again to go on",
+                  kith_word(k, 0));
+        return KITH_FAILED;
+    }
+    int ended = grow_release(k);
+
+    if (ended == KITH_DONE)
+        ended = change_helpers(k, COMMAND_KIND_START);
+    return status ? status : ended;
 }
 
 int bus_grow(struct kith *k)
@@ -338,39 +398,22 @@ int bus_grow(struct kith *k)
     int made = file_make_folder(kith_word(k, 0), 0700);
     int status = made ? grow_cannot("make", kith_word(k, 0), -made) : check_hosts(k);
 
-    bool stopped = false, saved = false;
-
     if (status == KITH_DONE)
         status = bus_open(&b, k);
-    if (status == KITH_DONE && !nats_server(b.nats)->clustered) {
+    bool single = status == KITH_DONE && !nats_server(b.nats)->clustered;
+
+    if (single)
         status = check_devices(k);
-        if (status == KITH_DONE)
-            status = change_helpers(k, COMMAND_KIND_STOP);
-        stopped = status == KITH_DONE;
-        bus_renew(&b);
-        if (status == KITH_DONE)
-            status = save_all(&b);
-        saved = status == KITH_DONE;
-        if (saved) {
-            bus_growing_mark(k, /* grows= */ true);
-            status = for_all(&b, remove_one);
-        }
+    if (status == KITH_DONE)
+        status = grow_claim(k);
+    if (status) {
         bus_close(&b);
-        if (status == KITH_DONE)
-            status = convert(k);
-        if (status == KITH_DONE)
-            status = bus_open(&b, k);
+        return status;
     }
-    saved = saved || status == KITH_DONE;
+    if (single)
+        status = empty_and_convert(&b);
     if (status == KITH_DONE)
         status = grow_restore(&b);
-    if (status == KITH_DONE)
-        bus_growing_mark(k, /* grows= */ false);
-    else if (saved)
-        kith_tell("streams that are missing now are safe in %s: say the same again to go on",
-                  kith_word(k, 0));
     bus_close(&b);
-    int started = status && (saved || !stopped) ? KITH_DONE : change_helpers(k, COMMAND_KIND_START);
-
-    return status ? status : started;
+    return end_growth(k, status);
 }

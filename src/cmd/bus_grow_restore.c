@@ -9,7 +9,14 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Whoever has found no stream may have made an empty one meanwhile: that makes room. */
+/* In the description of a stream that has come back, until its files are gone: tells it from one of the same name that
+ * somebody has made meanwhile. */
+#define MARK "is being brought back by kith messages grow"
+
+/* Beside exit statuses. */
+enum { IS_BACK = -1, IN_THE_WAY = -2 };
+
+/* What an interrupted try has left, or an empty stream that somebody has made, makes room. */
 static int make_room(struct bus_link *b, const char *name)
 {
     struct bus_refusal refusal;
@@ -19,17 +26,23 @@ static int make_room(struct bus_link *b, const char *name)
     json_t *info = bus_try(b, what, NULL, &refusal);
     json_int_t messages =
         json_integer_value(json_object_get(json_object_get(info, "state"), "messages"));
+    const char *text =
+        json_string_value(json_object_get(json_object_get(info, "config"), "description"));
+    bool ours = text && strcmp(text, MARK) == 0, queue = bus_is_queue(info);
 
     json_decref(info);
     if (!info)
         return refusal.code == 404
                    ? KITH_DONE
                    : kith_failed("%s: the message bus does not say what it has", name);
-    return messages
-               ? kith_failed(
-                     "%s was made anew meanwhile, and has messages: its former ones stay in %s",
-                     name, kith_word(b->k, 0))
-               : bus_do(b, "STREAM.DELETE", name, NULL);
+    if (!messages)
+        return bus_do(b, "STREAM.DELETE", name, NULL);
+    if (ours)
+        return IS_BACK;
+    kith_failed(
+        "%s was made anew meanwhile, and has messages. Its former ones can only take its place: keep the new ones by `kith receive %s`, then `kith %s rm %s`",
+        name, name, queue ? "queue" : "stream", name);
+    return IN_THE_WAY;
 }
 
 static int send_chunks(struct bus_link *b, const char *to, FILE *file)
@@ -53,18 +66,57 @@ static int send_chunks(struct bus_link *b, const char *to, FILE *file)
     return KITH_DONE;
 }
 
-/* `config` is taken over. */
-static int restore(struct bus_link *b, const char *name, json_t *config, FILE *file)
+static json_t *read_config(const struct kith *k, const char *name)
 {
-    char what[160];
+    struct buf path = {0};
+    json_t *ret = json_load_file(grow_path(&path, k, name, "json"), 0, NULL);
 
-    json_object_set_new(config, "num_replicas", json_integer(BUS_SERVERS));
+    if (ret)
+        json_object_set_new(ret, "num_replicas", json_integer(BUS_SERVERS));
+    else
+        kith_failed("cannot read %s", buf_cstr(&path));
+    buf_deinit(&path);
+    return ret;
+}
+
+/* Servers keep the name for a try that was interrupted, although they know no such stream: that is removed. */
+static json_t *begin_restore(struct bus_link *b, const char *name, json_t *config)
+{
+    struct bus_refusal refusal;
+    char what[160], removal[160];
+
     snprintf(what, sizeof(what), "STREAM.RESTORE.%s", name);
-    json_t *begun = bus_ask(b, what, json_pack("{s:o, s:{}}", "config", config, "state"));
+    snprintf(removal, sizeof(removal), "STREAM.DELETE.%s", name);
+    for (;;) {
+        json_t *begun =
+            bus_try(b, what, json_pack("{s:O, s:{}}", "config", config, "state"), &refusal);
+
+        if (begun || !refusal.code)
+            return begun;
+        if (!strstr(refusal.text, "already in use") || ask_now() >= b->until_us) {
+            kith_failed("%s cannot be brought back: %s", name, refusal.text);
+            return NULL;
+        }
+        ask_pause();
+        if (make_room(b, name))
+            return NULL;
+        json_decref(bus_try(b, removal, NULL, &refusal));
+    }
+}
+
+static int restore(struct bus_link *b, const char *name, FILE *file)
+{
+    json_t *config = read_config(b->k, name);
+
+    if (!config)
+        return KITH_FAILED;
+    json_object_set_new(config, "description", json_string(MARK));
+    json_t *begun = begin_restore(b, name, config);
     const char *to = json_string_value(json_object_get(begun, "deliver_subject"));
     int status = to ? send_chunks(b, to, file) : KITH_FAILED;
 
     json_decref(begun);
+    json_decref(config);
     return status;
 }
 
@@ -104,30 +156,40 @@ static int wait_for_copies(struct bus_link *b, const char *name)
 static int bring_back(struct bus_link *b, const char *name)
 {
     struct buf path = {0}, other = {0};
-    json_t *config = json_load_file(grow_path(&other, b->k, name, "json"), 0, NULL);
     FILE *file = fopen(grow_path(&path, b->k, name, "snapshot"), "r");
-    int status =
-        config && file ? make_room(b, name) : kith_failed("cannot read %s", buf_cstr(&path));
+    int status = file ? make_room(b, name) : grow_cannot("read", buf_cstr(&path), errno);
 
     if (status == KITH_DONE)
-        status = restore(b, name, json_incref(config), file);
+        status = restore(b, name, file);
+    else if (status == IS_BACK)
+        status = KITH_DONE;
     int r = status ? 0 : file_replace(buf_cstr(&path), grow_path(&other, b->k, name, "restored"));
 
     if (r)
         status = grow_cannot("rename", buf_cstr(&path), -r);
-    json_decref(config);
     if (file)
         fclose(file);
     buf_deinit(&path);
     buf_deinit(&other);
-    return status;
+    return status == IN_THE_WAY ? KITH_DONE : status; /* its files stay, and the others go on */
 }
 
 static int finish_one(struct bus_link *b, const char *name)
 {
     struct buf path = {0};
-    int status = wait_for_copies(b, name);
 
+    if (access(grow_path(&path, b->k, name, "json"), F_OK) !=
+        0) { /* all but the last step is done */
+        unlink(grow_path(&path, b->k, name, "restored"));
+        buf_deinit(&path);
+        return KITH_DONE;
+    }
+    json_t *config = read_config(b->k, name);
+    int status = config ? wait_for_copies(b, name) : KITH_FAILED;
+
+    if (status == KITH_DONE) /* without the mark */
+        status = bus_do(b, "STREAM.UPDATE", name, json_incref(config));
+    json_decref(config);
     if (status == KITH_DONE && (unlink(grow_path(&path, b->k, name, "json")) ||
                                 unlink(grow_path(&path, b->k, name, "restored"))))
         status = grow_cannot("remove", buf_cstr(&path), errno);
@@ -160,7 +222,40 @@ static int for_saved(struct bus_link *b, const char *ending,
     return status;
 }
 
-/* Before all others: `kith send --after` makes their stream anew, once the queue that it sends to is there. */
+/* Not any other file of JSON that lies in the folder. */
+static bool is_config(const struct kith *k, const char *file, const char *end)
+{
+    struct buf path = {0};
+
+    buf_printf(&path, "%s/%s", kith_word(k, 0), file);
+    json_t *config = json_load_file(buf_cstr(&path), 0, NULL);
+    const char *name = json_string_value(json_object_get(config, "name"));
+    bool ret = name && bytes_equal_str(bytes_of(file, (size_t)(end - file)), name) &&
+               json_object_get(config, "retention");
+
+    json_decref(config);
+    buf_deinit(&path);
+    return ret;
+}
+
+bool grow_has_streams(const struct kith *k)
+{
+    DIR *folder = opendir(kith_word(k, 0));
+    const struct dirent *e;
+    bool ret = false;
+
+    while (folder && !ret && (e = readdir(folder))) {
+        const char *end = strchr(e->d_name, '.');
+
+        ret = end && (strcmp(end, ".snapshot") == 0 || strcmp(end, ".restored") == 0 ||
+                      (strcmp(end, ".json") == 0 && is_config(k, e->d_name, end)));
+    }
+    if (folder)
+        closedir(folder);
+    return ret;
+}
+
+/* Before all others: who sends with a delay makes their stream anew, once the queue that it sends to is there. */
 static int bring_back_delays(struct bus_link *b)
 {
     struct buf path = {0};

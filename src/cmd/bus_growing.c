@@ -4,31 +4,45 @@
 #include "wire/gen/key.h"
 
 #include <stdlib.h>
+#include <string.h>
 
-#define KEY       "kith/messages/growing"
 #define ANSWER_MS 2000
 
-static bool is_done(struct kith *k, enum key_op_kind kind)
+struct bytes bus_growing_read(struct kith *k)
 {
-    struct key_op op = {.kind = kind, .key = bytes_str(KEY)};
+    struct key_op op = {.kind = KEY_OP_KIND_GET_OR_EMPTY, .key = bytes_str(BUS_GROWING_KEY)};
+
+    if (getenv("KITH_MESSAGES")) /* it has no peer to ask */
+        return (struct bytes){0};
     struct ask a =
         ask_once(k, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1}, ANSWER_MS);
+    const struct keys_changed *says = a.answer;
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_KEYS_CHANGED &&
-           ((const struct keys_changed *)a.answer)->done;
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_KEYS_CHANGED && says->results_n
+               ? says->results[0].value
+               : (struct bytes){0};
 }
 
-void bus_growing_mark(struct kith *k, bool grows)
+struct bytes bus_growing_id(struct bytes value)
 {
-    (void)is_done(k, grows ? KEY_OP_KIND_SET : KEY_OP_KIND_DELETE);
+    const uint8_t *blank = value.len ? memchr(value.data, ' ', value.len) : NULL;
+
+    return blank ? bytes_of(value.data, (size_t)(blank - value.data)) : value;
 }
 
-bool bus_growing_told(struct kith *k, struct bytes name)
+struct bytes bus_growing_place(struct bytes value)
 {
-    if (getenv("KITH_MESSAGES") /* it has no peer to ask */ || !is_done(k, KEY_OP_KIND_GET))
-        return false;
-    kith_failed(BYTES_FMT " cannot be used while the message bus grows: try again in a moment. If "
-                          "`kith messages grow` was interrupted, run it again",
-                BYTES_ARG(name));
-    return true;
+    size_t before = bus_growing_id(value).len + 1;
+
+    return before < value.len ? bytes_of(value.data + before, value.len - before)
+                              : bytes_str("FOLDER");
+}
+
+void bus_growing_warn(struct bytes value)
+{
+    if (value.len)
+        kith_tell(
+            "warning: the message bus is growing, so queues and streams are closed or missing. "
+            "If that was interrupted, run again: kith messages grow " BYTES_FMT,
+            BYTES_ARG(bus_growing_place(value)));
 }

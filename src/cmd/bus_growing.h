@@ -1,13 +1,20 @@
 #ifndef KITH_CMD_BUS_GROWING_H
 #define KITH_CMD_BUS_GROWING_H
 /*
- * While the message bus grows its streams are in files, and servers say that there are none. A key of the cluster tells
- * that from a name that never was there. It is for better messages only: who cannot write or read it goes on without.
+ * While the message bus grows its streams are closed, and then only in the files of one folder. A key of the cluster
+ * says so from the first step to the last, also when the command is interrupted: it explains why streams are missing,
+ * and keeps a growth with another folder from going on without them.
+ *
+ * Its value is the id of the growth, a blank, and where the folder is, for people.
  */
 #include "cmd/kith.h"
 
-void bus_growing_mark(struct kith *k, bool grows);
-/* True: it does, and it has been said that `name` is away for now. */
-bool bus_growing_told(struct kith *k, struct bytes name);
+#define BUS_GROWING_KEY "kith/messages/growing"
+
+/* The value, in k->mem. Empty: the bus does not grow, or that cannot be found out. It says nothing. */
+struct bytes bus_growing_read(struct kith *k);
+struct bytes bus_growing_id(struct bytes value);
+struct bytes bus_growing_place(struct bytes value);
+void bus_growing_warn(struct bytes value); /* that streams are missing, unless it is empty */
 
 #endif

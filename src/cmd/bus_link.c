@@ -171,9 +171,28 @@ bool bus_is_for_nobody(struct bus_link *b, struct nats_message m)
     return ret;
 }
 
-int bus_for_nobody(struct kith *k, struct bytes subject)
+struct bytes bus_growth(struct bus_link *b)
 {
-    if (bus_growing_told(k, subject))
+    bool may =
+        bus_may(b, ACCESS_RIGHT_READ, authority_one(OBJECT_KIND_KEY, bytes_str(BUS_GROWING_KEY)));
+
+    return may ? bus_growing_read(b->k) : (struct bytes){0};
+}
+
+bool bus_growing_told(struct bus_link *b, struct bytes name)
+{
+    struct bytes value = bus_growth(b);
+
+    if (value.len)
+        kith_failed(BYTES_FMT " cannot be used while the message bus grows: try again in a moment. "
+                              "If that was interrupted, run again: kith messages grow " BYTES_FMT,
+                    BYTES_ARG(name), BYTES_ARG(bus_growing_place(value)));
+    return value.len > 0;
+}
+
+int bus_for_nobody(struct bus_link *b, struct bytes subject)
+{
+    if (bus_growing_told(b, subject))
         return KITH_FAILED;
     if (memchr(subject.data, '@', subject.len))
         return kith_failed("no queue takes " BYTES_FMT
@@ -207,13 +226,13 @@ static int store_again(struct bus_link *b, struct nats_message m)
     json_t *answer = again_and_again(b, m, &refusal, bus_is_for_nobody);
 
     if (!answer && refusal.code && refusal.nobody)
-        bus_for_nobody(b->k, m.subject);
+        bus_for_nobody(b, m.subject);
     else if (!answer && refusal.code == BUS_UNAVAILABLE &&
              !bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM))) /* it cannot look */
         kith_failed(BYTES_FMT " was not taken: either no queue or stream takes it, or the servers "
                               "of the message bus cannot now",
                     BYTES_ARG(m.subject));
-    else if (!answer && refusal.code)
+    else if (!answer && refusal.code && !(refusal.code == 404 && bus_growing_told(b, m.subject)))
         kith_failed(BYTES_FMT " was not taken: %s", BYTES_ARG(m.subject), refusal.text);
     json_decref(answer);
     return answer ? KITH_DONE : KITH_FAILED;
@@ -223,6 +242,7 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
 {
     struct together t = {0};
 
+    b->stored = 0;
     if (!b->nats && bus_open_again(b))
         return KITH_FAILED;
     if (n && bus_need_subject(b, letters[0].subject))
@@ -241,6 +261,7 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
     for (size_t i = 0; i < n; i++) {
         if (status == KITH_DONE && !t.kept[i])
             status = store_again(b, t.messages[i]);
+        b->stored += status == KITH_DONE;
         buf_deinit(&t.headers[i]);
     }
     return status;
@@ -315,6 +336,8 @@ int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stre
 
     if (!answer && is_none(&refusal))
         return BUS_NONE;
+    if (!answer && refusal.code == 404 && b->end_us && bus_growth(b).len)
+        return BUS_NONE; /* who waits finds the stream again */
     if (!answer && refusal.code)
         kith_failed("%s: %s", stream, refusal.text);
     if (!answer)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define REQUEST_MS 15000 /* a new leader takes 4 to 9 s */
+#define LAST_US    (3 * KITH_SEC)
 #define FILE_MAX   65536u
 
 static int read_part(struct bytes *ret, const char *folder, const char *name, struct arena *mem)
@@ -176,7 +177,13 @@ int bus_open_again(struct bus_link *b)
 
 void bus_renew(struct bus_link *b)
 {
-    b->until_us = b->end_us ? b->end_us : ask_now() + ask_timeout_ms(b->k, REQUEST_MS) * KITH_MS;
+    /* The last request of who waits gets its answer, too: else a server would seem silent. */
+    kith_time soonest_us = ask_now() + LAST_US;
+
+    if (b->end_us)
+        b->until_us = b->end_us > soonest_us ? b->end_us : soonest_us;
+    else
+        b->until_us = ask_now() + ask_timeout_ms(b->k, REQUEST_MS) * KITH_MS;
 }
 
 int bus_replicas(const struct bus_link *b)

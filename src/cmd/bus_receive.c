@@ -1,6 +1,5 @@
 /* `kith receive`: prints the messages that a queue or stream has, and goes on with another server when one is lost. */
 #include "base/mem.h"
-#include "cmd/bus_growing.h"
 #include "cmd/bus_verbs.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_object.h"
@@ -243,7 +242,9 @@ static int receive_all(struct receiver *r, int (*next)(struct receiver *r))
         arena_reset(&r->b->k->mem);
         if (status == KITH_DONE && r->left != 1) {
             r->left -= r->left > 0;
-            continue;
+            if (!r->waits || ask_now() < r->until_us)
+                continue;
+            status = RECEIVE_NONE;
         }
         if (status != RECEIVE_NONE)
             return status;
@@ -270,7 +271,7 @@ static int check_there(struct bus_link *b, const char *name, bool queue, bool *r
     json_decref(info);
     if (info || !refusal.code)
         return info ? KITH_DONE : KITH_FAILED;
-    if (refusal.code == 404 && bus_growing_told(b->k, bytes_str(name)))
+    if (refusal.code == 404 && bus_growing_told(b, bytes_str(name)))
         return KITH_FAILED;
     if (refusal.code == 404 && strchr(name, '@'))
         return kith_failed(

@@ -4,6 +4,7 @@
 #include "cmd/kith_ask.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +26,7 @@ static int check_size(const struct bus_link *b, size_t len)
 
 /* Where it goes, and with which headers. */
 struct address {
-    struct buf subject, headers;
+    struct buf subject, headers, id;
 };
 
 static int store_one(struct bus_link *b, const struct address *to, struct bytes payload,
@@ -60,8 +61,31 @@ static int send_stdin(struct bus_link *b, const struct address *to, const char *
     return status;
 }
 
+/* As editors save text: without the byte-order mark before the first line, and the CR before a line's end. */
+static struct bytes plain_line(struct bytes line, bool first)
+{
+    struct bytes mark = bytes_str("\xEF\xBB\xBF");
+
+    if (first && bytes_starts(line, mark))
+        line = bytes_of(line.data + mark.len, line.len - mark.len);
+    line.len -= line.len && line.data[line.len - 1] == '\r';
+    return line;
+}
+
+/* *kept: how many lines before these were. */
+static int store_some(struct bus_link *b, const struct bus_letter *letters, size_t n,
+                      uint64_t *kept)
+{
+    bus_renew(b);
+    int status = bus_store(b, letters, n);
+
+    *kept += b->stored;
+    return status;
+}
+
 /* Takes the whole lines out of the text, many at once; at its end also what does not end with a newline. */
-static int store_lines(struct bus_link *b, const struct address *to, struct buf *text, bool ended)
+static int store_lines(struct bus_link *b, const struct address *to, struct buf *text, bool ended,
+                       uint64_t *kept)
 {
     struct bus_letter letters[BUS_TOGETHER];
     struct ulid_text ids[BUS_TOGETHER];
@@ -77,20 +101,19 @@ static int store_lines(struct bus_link *b, const struct address *to, struct buf 
         if (status || (!end && !ended))
             break;
         ids[n] = ulid_text(&drawn);
-        letters[n] = (struct bus_letter){.subject = buf_bytes(&to->subject),
-                                         .headers = buf_bytes(&to->headers),
-                                         .payload = bytes_of(text->data + at, len),
-                                         .id = ids[n].s};
+        letters[n] =
+            (struct bus_letter){.subject = buf_bytes(&to->subject),
+                                .headers = buf_bytes(&to->headers),
+                                .payload = plain_line(bytes_of(text->data + at, len), !*kept && !n),
+                                .id = ids[n].s};
         at += len + (end != NULL);
         if (++n == BUS_TOGETHER) {
-            bus_renew(b);
-            status = bus_store(b, letters, n);
+            status = store_some(b, letters, n, kept);
             n = 0;
         }
     }
-    bus_renew(b);
     if (status == KITH_DONE && n)
-        status = bus_store(b, letters, n);
+        status = store_some(b, letters, n, kept);
     memmove(text->data, text->data + at, text->len - at);
     text->len -= at;
     return status;
@@ -101,6 +124,7 @@ static int send_lines(struct bus_link *b, const struct address *to)
 {
     struct buf text = {0};
     int status = KITH_DONE;
+    uint64_t kept = 0;
     ssize_t got = 1;
 
     while (status == KITH_DONE && got) {
@@ -110,8 +134,11 @@ static int send_lines(struct bus_link *b, const struct address *to)
             status = kith_failed("cannot read standard input: %s", strerror(errno));
         text.len += got > 0 ? (size_t)got : 0;
         if (status == KITH_DONE && got >= 0)
-            status = store_lines(b, to, &text, /* ended= */ got == 0);
+            status = store_lines(b, to, &text, /* ended= */ got == 0, &kept);
     }
+    if (status)
+        kith_tell("the first %" PRIu64 " lines were taken; some of the next %d may have been, too",
+                  kept, BUS_TOGETHER - 1);
     buf_deinit(&text);
     return status;
 }
@@ -162,8 +189,12 @@ static int find_subject(struct bus_link *b, struct buf *ret)
     bool ranked = bus_has_priorities(info);
 
     if (first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
-        status = kith_failed(
-            "%s takes no messages while the message bus grows: try again in a moment", to);
+        status =
+            bus_growing_told(b, bytes_str(to))
+                ? KITH_FAILED
+                : kith_failed(
+                      "%s takes no messages while the message bus grows: try again in a moment",
+                      to);
     } else if (first && strncmp(first, BUS_CLOSED, strlen(BUS_CLOSED)) == 0) {
         status = kith_failed(
             strchr(to, '@')
@@ -171,9 +202,12 @@ static int find_subject(struct bus_link *b, struct buf *ret)
                 : "%s is closed: its realm has moved to another cluster, see `kith standby`",
             to);
     } else if (first && args_has(&b->k->args, FLAG_PRIORITY)) {
-        status = ranked
-                     ? KITH_DONE
-                     : kith_failed("%s has no priorities: `kith queue new NAME --priorities`", to);
+        status =
+            ranked
+                ? KITH_DONE
+                : kith_failed(
+                      "%s has no priorities: only a new queue can have them, by `kith queue new NAME --priorities`",
+                      to);
         buf_printf(ret, ".%s", b->k->args.text[FLAG_PRIORITY]);
     } else if (first && strpbrk(first, "*>")) {
         status = kith_failed("%s takes %s: say which of these subjects", to, first);
@@ -189,8 +223,11 @@ static int find_subject(struct bus_link *b, struct buf *ret)
 static int delay(struct bus_link *b, struct address *to)
 {
     struct buf subject = {0};
+
+    if (bus_growing_told(b, buf_bytes(&to->subject))) /* the stream of delays would be made anew */
+        return KITH_FAILED;
     bool nobody = bus_is_for_nobody(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
-    int status = nobody ? bus_for_nobody(b->k, buf_bytes(&to->subject)) : KITH_DONE;
+    int status = nobody ? bus_for_nobody(b, buf_bytes(&to->subject)) : KITH_DONE;
 
     if (!nobody && bus_may(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
         status = bus_dead_prepare(b);
@@ -237,6 +274,10 @@ int bus_send(struct kith *k)
         status = find_subject(&b, &to.subject);
     if (status == KITH_DONE && args_has(&k->args, FLAG_AFTER))
         status = delay(&b, &to);
+    if (id && args_has(&k->args, FLAG_AFTER)) { /* those for all queues wait in one stream */
+        buf_printf(&to.id, BYTES_FMT " %s", BYTES_ARG(buf_bytes(&to.subject)), id);
+        id = buf_cstr(&to.id);
+    }
     if (status == KITH_DONE && args_has(&k->args, FLAG_LINES))
         status = send_lines(&b, &to);
     else if (status == KITH_DONE && text && strcmp(text, "-") == 0)
@@ -245,6 +286,7 @@ int bus_send(struct kith *k)
         status = store_one(&b, &to, bytes_str(text ? text : ""), id);
     buf_deinit(&to.subject);
     buf_deinit(&to.headers);
+    buf_deinit(&to.id);
     bus_close(&b);
     return status;
 }

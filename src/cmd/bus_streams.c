@@ -1,17 +1,14 @@
-/* `kith stream` and `kith queue`: what there is, and making and removing it. */
+/* `kith stream` and `kith queue`: what there is, and removing it. */
 #include "base/subject.h"
 #include "cmd/bus_growing.h"
 #include "cmd/bus_verbs.h"
 #include "cmd/kith_ask.h"
-#include "spec/units.h"
 
 #include <string.h>
 
 #define NAME_MAX_BYTES   64
 #define ABROAD_MAX_BYTES 96  /* of NAME@CLUSTER */
 #define PAGE             256 /* streams of one answer */
-#define DEADLINE_MS      30000
-#define TRIES            5
 #define NS_OF_MS         INT64_C(1000000)
 
 static json_int_t number_in(const json_t *object, const char *name)
@@ -25,7 +22,7 @@ static json_t *taken(const json_t *object, const char *name)
     return json_incref(json_object_get(object, name));
 }
 
-static bool is_own(const char *stream)
+bool bus_is_own(const char *stream)
 {
     return strcmp(stream, BUS_DEAD) == 0 || strncmp(stream, "KITH-", 5) == 0 ||
            strncmp(stream, "KV_KITH-", 8) == 0;
@@ -51,6 +48,11 @@ const char *bus_rank_end(size_t rank)
     return ranks[rank].end;
 }
 
+const char *bus_rank_priority(size_t rank)
+{
+    return ranks[rank].priority;
+}
+
 bool bus_priority_known(const char *text)
 {
     for (size_t i = 0; i < BUS_RANKS; i++) {
@@ -61,7 +63,7 @@ bool bus_priority_known(const char *text)
 }
 
 /* What has none goes to the first subject. */
-static json_t *ranked_subjects(const char *name)
+json_t *bus_ranked_subjects(const char *name)
 {
     return json_pack("[o, o, o]", json_sprintf("%s.normal", name), json_sprintf("%s.high", name),
                      json_sprintf("%s.low", name));
@@ -71,7 +73,7 @@ bool bus_has_priorities(const json_t *info)
 {
     const json_t *config = json_object_get(info, "config");
     const char *name = json_string_value(json_object_get(config, "name"));
-    json_t *wanted = name ? ranked_subjects(name) : NULL;
+    json_t *wanted = name ? bus_ranked_subjects(name) : NULL;
     bool ret = wanted && json_equal(wanted, json_object_get(config, "subjects"));
 
     json_decref(wanted);
@@ -166,7 +168,7 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
     return status;
 }
 
-static int show_one(struct bus_link *b, const char *name, bool queue)
+int bus_show_stream(struct bus_link *b, const char *name, bool queue)
 {
     char what[160];
 
@@ -174,7 +176,7 @@ static int show_one(struct bus_link *b, const char *name, bool queue)
     struct bus_refusal refusal;
     json_t *info = bus_try(b, what, NULL, &refusal);
 
-    if (!info && refusal.code == 404 && bus_growing_told(b->k, bytes_str(name)))
+    if (!info && refusal.code == 404 && bus_growing_told(b, bytes_str(name)))
         return KITH_FAILED;
     if (!info && refusal.code)
         return refusal.code == 404
@@ -229,7 +231,7 @@ static int add_rows(struct bus_link *b, json_t *rows, const json_t *streams, boo
         const char *name = json_string_value(json_object_get(row, "name"));
 
         if (!name || bus_is_queue(info) != queues ||
-            (is_own(name) && strcmp(name, BUS_DEAD) != 0)) {
+            (bus_is_own(name) && strcmp(name, BUS_DEAD) != 0)) {
             json_decref(row);
             continue;
         }
@@ -248,6 +250,7 @@ static int show_all(struct bus_link *b, bool queues)
     int status = streams ? add_rows(b, rows, streams, queues) : KITH_FAILED;
 
     json_decref(streams);
+    bus_growing_warn(bus_growth(b));
     if (status == KITH_DONE)
         return bus_show_list(b->k, rows, queues ? of_queues : of_streams);
     json_decref(rows);
@@ -262,7 +265,8 @@ static int show(struct kith *k, bool queue)
     if (status == KITH_DONE)
         status = bus_open_roaming(&b, k, /* turn= */ 0);
     if (status == KITH_DONE)
-        status = kith_word(k, 0) ? show_one(&b, kith_word(k, 0), queue) : show_all(&b, queue);
+        status =
+            kith_word(k, 0) ? bus_show_stream(&b, kith_word(k, 0), queue) : show_all(&b, queue);
     bus_close(&b);
     return status;
 }
@@ -275,188 +279,6 @@ int bus_streams(struct kith *k)
 int bus_queues(struct kith *k)
 {
     return show(k, /* queue= */ true);
-}
-
-/* ---- make ---- */
-
-/* Without subjects it takes those that begin with its name. */
-static int subjects_of(struct kith *k, json_t **ret)
-{
-    const char *name = kith_word(k, 0);
-
-    if (bus_check_name(k, name))
-        return KITH_USAGE;
-    if (is_own(name))
-        return kith_usage(k, "%s is a name that Kith uses itself", name);
-    if (strchr(name, '@'))
-        return kith_usage(
-            k,
-            "%s: names with @ are those of other clusters, and appear here once these export them",
-            name);
-    for (int i = 1; kith_word(k, i); i++) {
-        if (!subject_ok(bytes_str(kith_word(k, i))))
-            return kith_usage(
-                k,
-                "%s is no subject: write words with dots between, such as orders.new or "
-                "'orders.>'",
-                kith_word(k, i));
-    }
-    if (args_has(&k->args, FLAG_PRIORITIES) && kith_word(k, 1))
-        return kith_usage(
-            k, "--priorities: such a queue has subjects of its own, %s.high and so on", name);
-    if (args_has(&k->args, FLAG_PRIORITIES)) {
-        *ret = ranked_subjects(name);
-        return KITH_DONE;
-    }
-    *ret = json_array();
-    for (int i = 1; kith_word(k, i); i++)
-        json_array_append_new(*ret, json_string(kith_word(k, i)));
-    if (!kith_word(k, 1)) {
-        json_array_append_new(*ret, json_string(name));
-        json_array_append_new(*ret, json_sprintf("%s.>", name));
-    }
-    return KITH_DONE;
-}
-
-static int limits_of(struct kith *k, json_t *config)
-{
-    const struct args *a = &k->args;
-    uint64_t bytes = 0;
-
-    if (args_has(a, FLAG_SIZE) &&
-        (units_size_bytes(bytes_str(a->text[FLAG_SIZE]), &bytes) || !bytes || bytes > INT64_MAX))
-        return kith_usage(k, "--size %s: write it with its unit, such as 500MiB or 2GiB",
-                          a->text[FLAG_SIZE]);
-    if (args_has(a, FLAG_LIMIT) && !a->number[FLAG_LIMIT])
-        return kith_usage(k, "--limit 0: it wants one at least");
-    if (bytes)
-        json_object_set_new(config, "max_bytes", json_integer((json_int_t)bytes));
-    if (args_has(a, FLAG_LIMIT))
-        json_object_set_new(config, "max_msgs", json_integer(a->number[FLAG_LIMIT]));
-    if (args_has(a, FLAG_AGE))
-        json_object_set_new(config, "max_age", json_integer(a->number[FLAG_AGE] * NS_OF_MS));
-    return KITH_DONE;
-}
-
-/* Streams forget their oldest messages when they are full, queues refuse new ones. */
-static int create(struct bus_link *b, bool queue, json_t *subjects)
-{
-    const char *name = kith_word(b->k, 0);
-    json_t *config =
-        json_pack("{s:s, s:o, s:s, s:s, s:s, s:i, s:b}", "name", name, "subjects", subjects,
-                  "retention", queue ? "workqueue" : "limits", "discard", queue ? "new" : "old",
-                  "storage", "file", "num_replicas", bus_replicas(b), "allow_direct", 1);
-    int status = limits_of(b->k, config);
-
-    if (status) {
-        json_decref(config);
-        return status;
-    }
-    return bus_do(b, "STREAM.CREATE", name, config);
-}
-
-static int make(struct kith *k, bool queue, int (*rest)(struct bus_link *b))
-{
-    struct bus_link b = {0};
-    json_t *subjects = NULL;
-    int status = subjects_of(k, &subjects);
-
-    if (status == KITH_DONE && bus_growing_told(k, bytes_str(kith_word(k, 0))))
-        status = KITH_FAILED; /* it would be in the way of the one that comes back */
-    if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
-    if (status == KITH_DONE)
-        status = create(&b, queue, subjects);
-    else
-        json_decref(subjects);
-    if (status == KITH_DONE && rest)
-        status = rest(&b);
-    if (status == KITH_DONE)
-        status = show_one(&b, kith_word(k, 0), queue);
-    bus_close(&b);
-    return status;
-}
-
-int bus_stream_new(struct kith *k)
-{
-    return make(k, /* queue= */ false, /* rest= */ NULL);
-}
-
-/* ---- queues ---- */
-
-/* How long a message is waited for after each time that it was handed out: --deadline, then --backoff; the last one
- * stays. NULL: it is wrong, which has been said. */
-static json_t *waits_of(struct kith *k, int64_t deadline_ms)
-{
-    json_int_t deadline_ns = deadline_ms * NS_OF_MS;
-    json_t *ret = json_pack("[I]", deadline_ns);
-    const struct bytes *texts;
-    uint32_t n;
-    int64_t us = 0;
-    bool ok = args_texts(&k->args, FLAG_BACKOFF, 32, 16, &texts, &n, &k->mem);
-
-    for (uint32_t i = 0; ok && i < n; i++) {
-        ok = units_duration_us(texts[i], &us) == 0 && us >= KITH_MS;
-        json_array_append_new(ret, json_integer(us * 1000));
-    }
-    if (ok)
-        return ret;
-    json_decref(ret);
-    kith_usage(k, "--backoff: write times with their units, such as 10s,1m,10m");
-    return NULL;
-}
-
-static int add_workers(struct bus_link *b)
-{
-    struct kith *k = b->k;
-    const char *name = kith_word(k, 0);
-    int64_t tries = args_has(&k->args, FLAG_TRIES) ? k->args.number[FLAG_TRIES] : TRIES;
-    int64_t deadline_ms =
-        args_has(&k->args, FLAG_DEADLINE) ? k->args.number[FLAG_DEADLINE] : DEADLINE_MS;
-    char what[200];
-    json_int_t deadline_ns = deadline_ms * NS_OF_MS;
-    json_t *waits = waits_of(k, deadline_ms);
-
-    if (!waits)
-        return KITH_USAGE;
-    while (json_array_size(waits) > 1 &&
-           json_array_size(waits) >= (size_t)tries) /* servers want fewer */
-        json_array_remove(waits, json_array_size(waits) - 1);
-    json_t *config =
-        json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:i}", "durable_name", BUS_WORKERS, "ack_policy",
-                  "explicit", "deliver_policy", "all", "replay_policy", "instant", "ack_wait",
-                  deadline_ns, "max_deliver", (json_int_t)tries, "max_ack_pending", 10000);
-
-    if (json_array_size(waits) > 1)
-        json_object_set(config, "backoff", waits);
-    json_decref(waits);
-    bool ranked = args_has(&k->args, FLAG_PRIORITIES);
-    int status = KITH_DONE;
-
-    for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
-        if (!ranked && *ranks[i].end)
-            continue;
-        snprintf(what, sizeof(what), BUS_WORKERS "%s", ranks[i].end);
-        json_object_set_new(config, "durable_name", json_string(what));
-        if (ranked)
-            json_object_set_new(config, "filter_subject",
-                                json_sprintf("%s.%s", name, ranks[i].priority));
-        snprintf(what, sizeof(what), "%s." BUS_WORKERS "%s", name, ranks[i].end);
-        status = bus_do(b, "CONSUMER.DURABLE.CREATE", what,
-                        json_pack("{s:s, s:O}", "stream_name", name, "config", config));
-    }
-    json_decref(config);
-    return status ? status : bus_dead_prepare(b);
-}
-
-int bus_queue_new(struct kith *k)
-{
-    if (args_has(&k->args, FLAG_TRIES) && !k->args.number[FLAG_TRIES])
-        return kith_usage(k, "--tries 0: it wants one at least");
-    json_t *waits = waits_of(k, DEADLINE_MS);
-
-    json_decref(waits);
-    return waits ? make(k, /* queue= */ true, add_workers) : KITH_USAGE;
 }
 
 /* ---- remove ---- */

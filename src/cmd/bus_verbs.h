@@ -34,6 +34,7 @@ struct bus_link {
         end_us; /* for who waits longer than a request takes: the end of it all, KITH_NEVER; else 0 */
     unsigned turn; /* which of the servers is tried first */
     bool roams;    /* nothing is tied to the connection: another server may be asked at any time */
+    size_t stored; /* by the last bus_store(): all letters, or those before the one that failed */
     struct bus_holder holder;
 };
 
@@ -109,7 +110,12 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n);
 
 /* Whether no stream takes its subject; while there is no leader, that cannot be told. */
 bool bus_is_for_nobody(struct bus_link *b, struct nats_message m);
-int bus_for_nobody(struct kith *k, struct bytes subject); /* says so */
+int bus_for_nobody(struct bus_link *b, struct bytes subject); /* says so */
+
+/* The value of the key that is there while the bus grows (bus_growing.h); else, and for who may not read it, empty. */
+struct bytes bus_growth(struct bus_link *b);
+/* True: it grows, and it has been said that `name` cannot be used for now. */
+bool bus_growing_told(struct bus_link *b, struct bytes name);
 
 /* Makes the streams that dead letters and delays need, and has the service `kith-bus` move them. */
 int bus_dead_prepare(struct bus_link *b);
@@ -126,12 +132,16 @@ int bus_own_peer(struct kith *k);
 int bus_be_nobody(void);
 /* How many dead ones a queue has. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
-bool bus_is_queue(const json_t *info);                /* by what JetStream says of a stream */
+bool bus_is_queue(const json_t *info); /* by what JetStream says of a stream */
+bool bus_is_own(const char *stream);   /* one that Kith itself needs */
+int bus_show_stream(struct bus_link *b, const char *name, bool queue);
 int bus_check_name(struct kith *k, const char *name); /* of a stream or queue; KITH_USAGE: said */
 
 /* A queue with priorities has a consumer for each: BUS_WORKERS and bus_rank_end(rank), 0 the highest. */
 #define BUS_RANKS 3
 const char *bus_rank_end(size_t rank);
+const char *bus_rank_priority(size_t rank);
+json_t *bus_ranked_subjects(const char *queue);
 bool bus_priority_known(const char *text);
 bool bus_has_priorities(const json_t *info); /* by what JetStream says of a stream */
 

@@ -1,5 +1,6 @@
 /* The verb `messages`: where the message bus is, and a key for it. */
 #include "base/subject.h"
+#include "cmd/bus_growing.h"
 #include "cmd/kith_ask.h"
 #include "cmd/kith_folder.h"
 #include "trust/authority.h"
@@ -116,5 +117,7 @@ int kith_messages(struct kith *k)
     if (folder)
         return write_key(k, folder, service, says);
     view_answer(&k->out, WIRE_BUS, says, kith_style(k, VIEW_LIST));
+    if (!says->holder)
+        bus_growing_warn(bus_growing_read(k));
     return kith_print(k);
 }

@@ -2,10 +2,10 @@
 #include "cmd/kith_verbs.h"
 
 static const struct verb verbs[] = {
-    {"messages grow", "FOLDER", 1, 1, 0,
+    {"messages grow", "FOLDER", 1, 1, F(FORCE),
      "from one server of the message bus to three, with all messages",
      "FOLDER has all of them meanwhile, and is empty in the end. Nobody can publish until it is done. Should it end in between, say\n"
-     "the same again: it goes on.\n",
+     "the same again, with the same folder: it goes on. --force gives up a former growth whose folder is lost, and its messages.\n",
      kith_bus},
     {"messages join", "TOPIC...", 1, 8, 0,
      "join topics of `kith publish` with subjects of the message bus",

@@ -54,7 +54,7 @@ protocols_dep = declare_dependency(
 )
 
 kith_files = files(
-    'kith.c', 'kith_access.c', 'kith_login.c', 'kith_issuers.c', 'oidc.c', 'oidc_fetch.c', 'curl_calls.c', 'kith_advise.c', 'kith_alerts.c', 'kith_apply.c', 'kith_audit.c', 'kith_audit_residency.c', 'kith_audit_verify.c', 'kith_batch.c', 'kith_suggest.c', 'kith_diff.c', 'kith_exec.c', 'kith_files.c', 'kith_flags.c', 'kith_flags_report.c', 'kith_args.c', 'kith_ask.c', 'kith_earlier.c', 'kith_backtest.c', 'kith_backup.c', 'kith_beside.c', 'kith_bridges.c', 'kith_realms.c', 'kith_residency.c', 'kith_change.c', 'kith_check.c', 'kith_folder.c', 'kith_follow.c', 'kith_groups.c', 'kith_heal.c', 'kith_jobs.c', 'kith_logs.c', 'kith_messages.c',
+    'kith.c', 'kith_access.c', 'kith_login.c', 'kith_issuers.c', 'oidc.c', 'oidc_fetch.c', 'curl_calls.c', 'kith_advise.c', 'kith_alerts.c', 'kith_apply.c', 'kith_audit.c', 'kith_audit_residency.c', 'kith_audit_verify.c', 'kith_batch.c', 'kith_suggest.c', 'kith_diff.c', 'kith_exec.c', 'kith_files.c', 'kith_flags.c', 'kith_flags_report.c', 'kith_args.c', 'kith_ask.c', 'kith_earlier.c', 'kith_backtest.c', 'kith_backup.c', 'kith_beside.c', 'kith_bridges.c', 'kith_realms.c', 'kith_residency.c', 'kith_change.c', 'kith_check.c', 'kith_folder.c', 'kith_follow.c', 'kith_groups.c', 'kith_heal.c', 'kith_jobs.c', 'kith_logs.c', 'kith_messages.c', 'bus_growing.c',
     'kith_graph.c', 'kith_halt.c', 'kith_hand_over.c', 'kith_import.c', 'kith_help.c', 'kith_keys.c', 'kith_lookup.c', 'kith_member.c', 'kith_object.c', 'kith_pages.c', 'kith_plot.c', 'kith_probe.c', 'kith_probe_compare.c',
     'kith_probe_show.c', 'kith_profile.c', 'kith_reach.c', 'kith_register.c', 'kith_report.c', 'kith_rotate.c', 'kith_say.c', 'kith_secrets.c', 'kith_session.c', 'kith_setup.c', 'kith_show.c', 'kith_topic.c', 'kith_verbs.c', 'kith_verbs_bus.c', 'kith_verbs_trust.c', 'kith_wait.c', 'own_addr.c', 'roff.c',
     'kith_terminal.c', 'kith_top.c',
@@ -71,7 +71,7 @@ programs += {'kith': {
 programs += {'kith-bus': {
     'sources': files('bus_dead.c', 'bus_grow.c', 'bus_later.c', 'bus_link.c', 'bus_move.c', 'bus_open.c', 'bus_receive.c', 'bus_rule_do.c', 'bus_rule_out.c', 'bus_rule_seen.c', 'bus_rule_serve.c', 'bus_rule_state.c', 'bus_rule_test.c', 'bus_rules.c', 'bus_send.c', 'bus_show.c', 'bus_streams.c', 'bus_tap.c', 'bus_topics.c', 'bus_verbs.c', 'nats.c', 'nats_socket.c', 'nats_frame.c') +
                files('bus_shovel_copy.c', 'bus_shovel_queue.c', 'bus_shovel_realm.c', 'bus_shovel_send.c', 'bus_shovel_serve.c', 'bus_shovel_shape.c', 'bus_shovel_store.c', 'bus_shovel_tidy.c') +
-               files('bus_call.c', 'bus_call_many.c', 'bus_caller.c', 'bus_export.c', 'bus_growing.c', 'bus_holder.c', 'bus_function.c', 'bus_functions.c', 'bus_program.c', 'bus_grow_restore.c', 'bus_sweep.c'),
+               files('bus_call.c', 'bus_call_many.c', 'bus_caller.c', 'bus_export.c', 'bus_grow_claim.c', 'bus_make.c', 'bus_holder.c', 'bus_function.c', 'bus_functions.c', 'bus_program.c', 'bus_grow_restore.c', 'bus_sweep.c'),
     'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, gnutls, jansson, sodium],
     'install': get_option('libexecdir') / 'kith',
 }}

@@ -1,17 +1,21 @@
 #!/usr/bin/python3
 """The message bus on one host: a client of NATS as people have it, npm's nats, makes a stream, fills it and empties it. mosquitto's
 clients and npm's nats.ws speak with each other by its other doors. Then it grows."""
+import glob
 import json
 import os
+import pathlib
 import re
 import shlex
+import signal
 import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from bench_messages import cached, start_redis  # noqa: E402
-from cluster import ROOT, Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched, from_npm  # noqa: E402
+from nats import Nats  # noqa: E402
 
 NET = "127.8.43"
 
@@ -109,6 +113,78 @@ def nothing_is_sent_to_what_is_being_saved(cluster):
     peer.kith("stream", "rm", "PARKED")
 
 
+def begun(cluster, *words, **how):
+    return subprocess.Popen([cluster.program("kith"), "-a", cluster.peers[0].socket, *words], text=True,
+                            env={**os.environ, "KITH_DIR": cluster.operator}, **how)
+
+
+def says(cluster, status, text, *words):
+    done = cluster.kith(*words, addr=cluster.peers[0].socket, check=False, timeout=150)
+    if done.returncode != status or text not in done.stderr:
+        raise Failed("kith %s ends with %d and says %r, not %r" % (" ".join(words), done.returncode, done.stderr, text))
+
+
+def mistakes_are_named(cluster):
+    """A queue that exists keeps its limits, ids of delayed messages count by queue, and what is refused says why."""
+    kith = cluster.peers[0].kith
+    kith("queue", "new", "small", "--limit", "2")
+    kith("queue", "new", "small", "--tries", "9")
+    says(cluster, 1, "its --limit cannot be changed", "queue", "new", "small", "--limit", "5")
+    says(cluster, 1, "its priorities cannot be changed", "queue", "new", "small", "--priorities")
+    says(cluster, 1, "is the name of a queue", "stream", "new", "small")
+    says(cluster, 1, "overlaps with the subjects of KITH-LATER", "queue", "new", "later")
+    says(cluster, 2, "not #", "stream", "new", "Y", "y.#")
+    says(cluster, 0, "only the first 1 times of --backoff", "queue", "new", "other", "--tries", "3", "--backoff", "1s,2s,3s")
+    for queue in ("small", "other"):
+        kith("send", queue, "for " + queue, "--id", "order-8", "--after", "1s")
+    for queue in ("small", "other"):
+        expect("delayed", kith("receive", queue, "--ack", "--count", "1", "--timeout", "60s", timeout=90), "for %s\n" % queue)
+    with begun(cluster, "send", "small", "--lines", stdin=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8") as sender:
+        expect("a full queue", "the first 2 lines were taken" in sender.communicate("\ufeffa\r\nb\r\nc\r\n", timeout=60)[1], True)
+    lines = kith("receive", "small", "-o", "json").splitlines()
+    expect("as an editor saves them", [json.loads(line)["payload"] for line in lines], ["a", "b"])
+    says(cluster, 1, "7 of the messages did not come", "receive", "small", "--count", "9", "--timeout", "2s")
+    says(cluster, 0, "", "receive", "small", "--follow", "--timeout", "1s")
+    for queue in ("small", "other"):
+        kith("queue", "rm", queue)
+
+
+def interrupt(cluster, copy, ending, how):
+    """A growth, once its folder has a file that ends so. What it has said."""
+    with begun(cluster, "messages", "grow", copy, stderr=subprocess.PIPE) as grow:
+        wait("a file " + ending, lambda: glob.glob(os.path.join(copy, "*" + ending)), 150, 0.002)
+        grow.send_signal(signal.SIGSTOP)
+        says(cluster, 1, "is at work in", "messages", "grow", copy)
+        grow.send_signal(how)
+        grow.send_signal(signal.SIGCONT)
+        return grow.communicate(timeout=60)[1]
+
+
+def grow_with_interruptions(cluster, copy):
+    """Everybody is told of the folder, no other one is taken, and a stream that is in the way holds up no other."""
+    expect("after Ctrl-C", "run the same command again" in interrupt(cluster, copy, ".snapshot", signal.SIGINT), True)
+    for words in (["messages", "grow", copy + "2"], ["send", "mail", "x"], ["send", "mail.x", "x"], ["queue", "new", "fresh"]):
+        says(cluster, 1, "kith messages grow %s (on" % os.path.realpath(copy), *words)
+    says(cluster, 0, "is growing", "messages")
+    interrupt(cluster, copy, ".restored", signal.SIGKILL)
+    says(cluster, 1, "another folder", "messages", "grow", copy + "2")
+    away = sorted(os.path.basename(path).split(".")[0] for path in glob.glob(os.path.join(copy, "*.snapshot")))
+    with wait("a connection", lambda: operator(cluster), 30) as client:
+        name = next(name for name in ("mail", "alarms", "DEAD") if name in away and name not in client.stream("STREAM.NAMES")["streams"])
+        client.stream("STREAM.CREATE." + name, name=name, subjects=["in.the.way"])
+        client.request("in.the.way", b"new")
+        says(cluster, 1, name + " was made anew", "messages", "grow", copy)
+        expect("all others are back", sorted(os.listdir(copy)), sorted([name + ".json", name + ".snapshot", "growth.id"]))
+    cluster.peers[0].kith("stream", "rm", name)
+    cluster.peers[0].kith("messages", "grow", copy, timeout=150)
+
+
+def operator(cluster):
+    server = cluster.peers[0].kith("messages", cluster.folder, "--force").split("--server ")[1].split()[0].split(",")[0]
+    seed, authority = (pathlib.Path(cluster.folder, name).read_text("ascii").strip() for name in ("messages.nk", "messages-ca.pem"))
+    return Nats(server, seed, authority, timeout=150)
+
+
 def one_server_becomes_three(cluster):
     """`kith messages grow`: every message and what was done with it is there afterwards, also without the first host."""
     first, second, third = cluster.peers
@@ -127,7 +203,14 @@ def one_server_becomes_three(cluster):
     first.kith("apply", path, "--wait", "--timeout", "60s", timeout=90)
     first.kith("queue", "new", "alarms")
     first.kith("send", "alarms", "wake up", "--after", "3s")
-    first.kith("messages", "grow", copy, timeout=150)
+    with open(os.path.join(cluster.folder, "followed"), "w+", encoding="utf-8") as out:
+        first.kith("stream", "new", "NEWS")
+        with begun(cluster, "receive", "NEWS", "--follow", "--count", "1", stdout=out) as follower:
+            grow_with_interruptions(cluster, copy)
+            first.kith("send", "NEWS", "it has grown")
+            follower.wait(60)
+        out.seek(0)
+        expect("who followed a stream", out.read(), "it has grown\n")
     expect("what was to come later", first.kith("receive", "alarms", "--ack", "--count", "1", "--timeout", "60s", timeout=90), "wake up\n")
     expect("what is left of the copy", os.listdir(copy), [])
     first.kill_host()
@@ -142,7 +225,7 @@ def main():
             f.write("messages: [mqtt, websocket]\n")
         cluster.peers[0].start("--config", conf)
         return story(*on(cluster, it_runs_on_one_host, a_worker_takes_all_jobs, devices_and_browsers_speak, a_cache_is_shared,
-                         nothing_is_sent_to_what_is_being_saved, one_server_becomes_three))
+                         mistakes_are_named, nothing_is_sent_to_what_is_being_saved, one_server_becomes_three))
 
 
 if __name__ == "__main__":

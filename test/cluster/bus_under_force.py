@@ -199,7 +199,8 @@ def numbers(cluster, stream, below):
 def has_each_once(cluster, stream, count):
     found = numbers(cluster, stream, count)
     if found != list(range(count)):
-        raise Failed("%s lacks %s, and has %d twice" % (stream, sorted(set(range(count)) - set(found))[:20], len(found) - len(set(found))))
+        twice = [a for a, b in zip(found, found[1:]) if a == b]
+        raise Failed("%s lacks %s, and has twice %s" % (stream, sorted(set(range(count)) - set(found))[:20], twice[:20]))
     return True
 
 
@@ -313,10 +314,12 @@ def clients_change_their_server(cluster):
         whole_again(cluster)
         hangs = server_of(cluster, pid)
         os.kill(hangs, signal.SIGSTOP)
+        began = time.monotonic()
         try:
             words = ["send", "past", '{"n": 0}', "--id", str(count), "--after", "1s"]
             wait("a message", lambda words=words: kith(cluster, *words) or True, 120)
             wait("its result", lambda count=count: json.loads(kith(cluster, "-o", "json", "stream", "COPY"))["messages"] == count, 120, 1)
+            print("a delay and a rule %.0f s after a server began to hang" % (time.monotonic() - began), flush=True)
         finally:
             os.kill(hangs, signal.SIGCONT)
     expect("the same processes", [instances(cluster, name)[0]["pid"] for name in ("kith-bus", "kith-rules")], helpers)

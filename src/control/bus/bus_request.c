@@ -24,6 +24,9 @@ static struct bytes problem(const struct context *c, const struct service *s, ui
         return (struct bytes){0};
     if (s)
         return bytes_str("no server is healthy: `kith why " BUS_SERVICE "` says why");
+    if (members_feature(c->catalog.members) < FEATURE_BUS && any_carries(c->catalog.members))
+        return bytes_str(
+            "it starts once all members run a version that knows it: `kith -o wide members` shows theirs");
     if (any_carries(c->catalog.members))
         return bytes_str("it starts once the hosts that may carry it have been the same for 10 s");
     return bytes_str(
