@@ -65,6 +65,7 @@ struct mover {
     struct kind kinds[KINDS];
     size_t kinds_at;
     struct later later;
+    kith_time left_us; /* when bus_move() returned last */
     kith_time
         heard_us[BUS_LINKS]; /* when it last got on: ASKS for dead letters, DELAYS for the others */
 };
@@ -421,8 +422,8 @@ bool bus_move(struct nats *const *links, kith_time until_us)
     static struct mover t; /* too large for the stack */
     bool well = true;
 
-    if (!t.links)
-        t.heard_us[ASKS] = t.heard_us[DELAYS] = ask_now();
+    for (size_t i = 0; i < BUS_LINKS; i++) /* servers were not silent while nobody listened */
+        t.heard_us[i] = t.links ? t.heard_us[i] + (ask_now() - t.left_us) : ask_now();
     t.links = links;
     t.later.link = links[DELAYS];
     while (well && ask_now() < until_us) {
@@ -431,6 +432,7 @@ bool bus_move(struct nats *const *links, kith_time until_us)
     }
     arena_deinit(&t.mem);
     t.mem = (struct arena){0};
+    t.left_us = ask_now();
     if (!well)
         forget(&t);
     return well;

@@ -9,6 +9,8 @@
 #define SWEEPS 2
 /* What stays after that has another reason, such as a subject that no worker takes: it is tried again seldom. */
 #define SWEEPS_AGAIN 60
+/* Nothing is moved meanwhile, and a queue without a leader does not answer. */
+#define SWEEP_US (3 * KITH_SEC)
 
 static json_t *ask_about(struct bus_link *b, const char *what, const char *name)
 {
@@ -92,7 +94,7 @@ void sweep_queues(struct sweep *s)
     const json_t *stream;
     size_t i;
 
-    bus_renew(&s->link);
+    s->link.until_us = ask_now() + SWEEP_US;
     json_t *all = bus_list_streams(&s->link);
 
     json_array_foreach(all, i, stream)
@@ -100,7 +102,8 @@ void sweep_queues(struct sweep *s)
         const char *name =
             json_string_value(json_object_get(json_object_get(stream, "config"), "name"));
 
-        if (s->link.nats && name && bus_is_queue(stream) && state_of(stream, "messages"))
+        if (s->link.nats && ask_now() < s->link.until_us && name && bus_is_queue(stream) &&
+            state_of(stream, "messages"))
             sweep_queue(s, suspects, name, stream);
     }
     json_decref(all);

@@ -181,6 +181,8 @@ def instances(cluster, service):
 def replicas_are_current(cluster):
     with contextlib.suppress(OSError, ValueError), connect(cluster, 5) as nats:
         groups = [nats.stream("STREAM.INFO." + name).get("cluster", {}) for name in ("LOAD", "rotten", "DEAD", "KITH-ADVISORIES")]
+        for name in ("rotten", "KITH-LATER", "KITH-ADVISORIES"):
+            groups.append(nats.stream("CONSUMER.INFO.%s.workers" % name).get("cluster", {}))
         return all([r["current"] for r in group.get("replicas", [])] == [True, True] for group in groups)
     return False
 
