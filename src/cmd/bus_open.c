@@ -149,8 +149,15 @@ static int try_servers(struct bus_link *b)
 
 bool bus_open_quietly(struct bus_link *ret, struct kith *k)
 {
-    *ret = (struct bus_link){.k = k, .roams = true};
+    struct ask a = ask_once(k, WIRE_GET_BUS, &(struct get_bus){0}, ASK_TIMEOUT_MS);
+    const struct bus *says = a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.answer : NULL;
+
+    *ret = (struct bus_link){.k = k, .roams = true, .holder.is = says && says->holder};
     bus_renew(ret);
+    if (ret->holder.is) /* servers learn of a token's key in a moment */
+        return says->servers_n &&
+               bus_may(ret, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)) &&
+               bus_open_again(ret) == KITH_DONE;
     return try_servers(ret) == KITH_DONE && ret->nats;
 }
 

@@ -96,6 +96,16 @@ def the_verbs_of_kith_have_its_rights(cluster):
         expect(f"{words}: {said}", (status, "lacks " + lacks in said), (1, True))
 
 
+def an_admins_token_does_all(cluster):
+    """Also where the bus is only looked at in passing, as for an export."""
+    ada_token, cluster.token = cluster.token, cluster.peers[0].kith("token", "create", "boss", "--role", "admin").strip()
+    cluster.peers[0].kith("bridge", "new", "us")
+    status, said = ada(cluster, "bridge", "export", "us", "--streams", "bank")
+    expect(said, (status, "warning" in said), (0, False))
+    expect("a new stream", ada(cluster, "stream", "new", "mine")[0], 0)
+    cluster.token = ada_token
+
+
 def the_servers_hold_any_client_to_them(cluster):
     with ada_connects(cluster) as client:
         for subject, may in (("orders.old", True), ("later.orders.old", True), ("orders.cards.new", False), ("bank.in", False),
@@ -143,8 +153,8 @@ def main():
         put_role(cluster, RULES)
         cluster.token = peer.kith("token", "create", "ada", "--role", "shop").strip()
         os.mkdir(os.path.join(cluster.folder, "ada"))
-        return story(*on(cluster, the_verbs_of_kith_have_its_rights, the_servers_hold_any_client_to_them,
-                         rights_end_for_connections_that_stand))
+        return story(*on(cluster, the_verbs_of_kith_have_its_rights, an_admins_token_does_all,
+                         the_servers_hold_any_client_to_them, rights_end_for_connections_that_stand))
 
 
 if __name__ == "__main__":
