@@ -45,5 +45,7 @@ void tokens_revoke(struct access_ask *a, const void *request);
 void tokens_answer(struct access_ask *a, const void *request);
 /* Returns how many it has revoked. */
 uint32_t tokens_revoke_login(struct access_ask *a, struct bytes login);
+/* Returns how many good tokens had it. */
+uint32_t tokens_take_role(struct access_ask *a, struct bytes role);
 
 #endif

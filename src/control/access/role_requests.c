@@ -168,6 +168,18 @@ static void not_found(struct access_ask *a, struct bytes name)
               BYTES_ARG(name));
 }
 
+/* Or they would have whatever role is given this name later. One that goes by its name is there without a row. */
+static void take_from_holders(struct access_ask *a, const struct drop_role *r)
+{
+    bool stays = rolebook_knows_role(&(struct rolebook){0}, r->name);
+    uint32_t n = stays ? 0 : tokens_take_role(a, r->name);
+
+    access_done(
+        a, &r->ack, "the role " BYTES_FMT " is removed%s", BYTES_ARG(r->name),
+        n ? arena_printf(&a->mem, ", and taken from %u token%s", (unsigned)n, n > 1 ? "s" : "")
+          : "");
+}
+
 void roles_drop(struct access_ask *a, const void *request)
 {
     const struct drop_role *r = request;
@@ -178,7 +190,7 @@ void roles_drop(struct access_ask *a, const void *request)
     else if (!rolebook_find(&a->context->rolebook, TABLE_ID_ROLE, r->name))
         not_found(a, r->name);
     else if (write_changes(a, &(struct role_change){.name = r->name}, 1, r->force))
-        access_done(a, &r->ack, "the role " BYTES_FMT " is removed", BYTES_ARG(r->name));
+        take_from_holders(a, r);
 }
 
 static uint32_t list_all(const struct rolebook *rolebook, struct role_row *ret, uint32_t room)

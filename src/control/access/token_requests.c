@@ -134,6 +134,29 @@ void tokens_put(struct access_ask *a, const void *request)
     access_answer(a, &r->ack, WIRE_TOKEN_LIST, &out);
 }
 
+uint32_t tokens_take_role(struct access_ask *a, struct bytes role)
+{
+    struct bytes others[TOKEN_ROW_ROLES_MAX_ITEMS];
+    uint32_t n = 0;
+
+    for (const struct rolebook_entry *e = rolebook_first(&a->context->rolebook, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        struct token_row token = e->token;
+
+        token.roles = others;
+        token.roles_n = 0;
+        token.changed_ms = a->turn->wall_us / KITH_MS;
+        for (uint32_t i = 0; i < e->token.roles_n; i++) {
+            if (!bytes_equal(e->token.roles[i], role))
+                others[token.roles_n++] = e->token.roles[i];
+        }
+        if (token.roles_n < e->token.roles_n &&
+            rolebook_token_state(&token, a->turn->wall_us) == BEARER_GOOD)
+            n += write_token(a->turn, e->key, &token) == 0;
+    }
+    return n;
+}
+
 /* ---- revoked ---- */
 
 static bool revoke(struct access_ask *a, const struct rolebook_entry *e)

@@ -469,6 +469,16 @@ static void the_last_right_to_grant_stays(void **state)
     assert_true(put_role(w, 0, NULL, role("deputy", "see *"), true));
 }
 
+static void a_later_role_of_the_same_name_is_not_theirs(void **state)
+{
+    struct world *w = *state;
+
+    give(w, role("tmp", "see *"));
+    assert_true(ask(w, 0, NULL, WIRE_DROP_ROLE, &(struct drop_role){.name = bytes_str("tmp")}));
+    assert_true(put_role(w, 0, NULL, role("tmp", "write *"), false));
+    assert_true(!set_key(w, "tmp", "a", "1") && world_refused(w, "it has no role"));
+}
+
 static void nothing_is_written_for_older_members(void **state)
 {
     struct world *w = *state;
@@ -656,6 +666,7 @@ int main(void)
         STORY(no_token_gets_the_key_of_operators),
         STORY(the_bus_takes_so_many_tokens_and_names),
         STORY(the_last_right_to_grant_stays),
+        STORY(a_later_role_of_the_same_name_is_not_theirs),
         STORY(nothing_is_written_for_older_members),
         STORY(without_a_right_nothing_is_changed),
         STORY(a_name_cannot_be_taken_from_another_service),
