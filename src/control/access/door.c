@@ -297,6 +297,31 @@ static bool pass_limits(const struct visit *v)
                   /* bad_token= */ false);
 }
 
+/* Whoever has lost the right to a program that it runs cannot even say goodbye to it, so that is done here.
+ * Returns false, as a refusal does. */
+static bool end_exec(const struct visit *v)
+{
+    struct incoming end = *v->in;
+    struct arena mem = {0};
+    struct buf payload = {0};
+    struct wire_error err;
+    struct exec asked;
+
+    if (end.envelope->kind == WIRE_EXEC && v->who->token &&
+        exec_decode(&asked, end.payload, &mem, &err) == 0 && !asked.argv_n && !asked.profile_ms) {
+        exec_encode(&payload, &(struct exec){.instance = asked.instance,
+                                             .session = asked.session,
+                                             .end = true,
+                                             .daemon = asked.daemon});
+        end.payload = buf_bytes(&payload);
+        end.route = 0; /* what it has printed meanwhile is for nobody */
+        exec_ask(&v->control->reads, &v->control->context, v->turn, &end, /* forwarded= */ false);
+    }
+    buf_deinit(&payload);
+    arena_deinit(&mem);
+    return false;
+}
+
 static bool admit(struct visit *v)
 {
     struct incoming *in = v->in;
@@ -316,7 +341,7 @@ static bool admit(struct visit *v)
         !subscriptions_note(&v->control->door.subscriptions, in, &v->hash, v->turn->now_us))
         return refuse(v, FAIL_CODE_BUSY, "this peer has too many subscriptions already",
                       /* bad_token= */ false);
-    return good;
+    return good || end_exec(v);
 }
 
 bool control_admit(struct control *c, struct turn *t, struct incoming *in)
@@ -337,7 +362,7 @@ bool control_admit(struct control *c, struct turn *t, struct incoming *in)
     if (kind != WIRE_BEARING)
         by_key(&v);
     else if (!unwrap(&v))
-        return false;
+        return end_exec(&v);
     else if (!is_request(in))
         return refuse(&v, FAIL_CODE_NOT_ALLOWED, "this cannot be asked for with a token",
                       /* bad_token= */ false);

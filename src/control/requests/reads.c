@@ -22,6 +22,8 @@ void reads_reply(struct turn *t, const struct read_wait *w, enum wire_kind kind,
 {
     struct buf out = {0};
 
+    if (!w->route) /* this peer asked by itself */
+        return;
     if (!w->forwarded) {
         post_reply(t->post, t->out, w->route, kind, payload, w->correlation);
         return;
