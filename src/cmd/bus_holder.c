@@ -154,9 +154,9 @@ bool bus_may(struct bus_link *b, enum access_right right, struct access_object o
 {
     if (!b->holder.is)
         return true;
-    struct ask a =
-        ask_once(b->k, WIRE_ASK_MAY, &(struct ask_may){.need = {right, on}}, ASK_TIMEOUT_MS);
-    const struct may_told *says = a.answer;
+    int status;
+    const struct may_told *says =
+        ask(b->k, WIRE_ASK_MAY, &(struct ask_may){.need = {right, on}}, WIRE_MAY_TOLD, &status);
 
-    return a.result != KITH_CLIENT_OK || a.kind != WIRE_MAY_TOLD || says->allowed;
+    return says && says->allowed;
 }

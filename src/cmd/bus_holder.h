@@ -32,7 +32,7 @@ const struct bus *bus_holder_key(struct kith *k, const struct bus_holder *h, boo
 int bus_need_subject(struct bus_link *b, struct bytes subject);
 /* The same for all functions of a request of `kith call many`. */
 int bus_need_calls(struct bus_link *b, const json_t *request);
-/* For what one can do without: whether it would be allowed. It says nothing. */
+/* For what one can do without: whether it would be allowed. It says nothing but that the peer cannot be asked. */
 bool bus_may(struct bus_link *b, enum access_right right, struct access_object on);
 
 #endif

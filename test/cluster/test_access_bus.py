@@ -44,8 +44,8 @@ def read(*path):
         return file.read().strip()
 
 
-def put_role(cluster, rules):
-    cluster.peers[0].kith("role", "apply", write(cluster, "role.yaml", json.dumps({"role": "shop", "rules": rules})))
+def put_role(cluster, rules, **more):
+    cluster.peers[0].kith("role", "apply", write(cluster, "role.yaml", json.dumps({"role": "shop", "rules": rules, **more})))
 
 
 def start(cluster, *words):
@@ -89,6 +89,10 @@ def the_verbs_of_kith_have_its_rights(cluster):
     peer.kith("stream", "new", "bank", "bank.>")
     expect("send", ada(cluster, "send", "orders.new", "tea"), (0, ""))
     expect("receive", ada(cluster, "receive", "shop-orders"), (0, "tea"))
+    peer.kith("send", "bank.later", "x", "--after", "1h")
+    put_role(cluster, RULES, limits={"requests": 3})
+    expect("later, and slowed down", ada(cluster, "send", "orders.new", "x", "--after", "1h"), (0, ""))
+    put_role(cluster, RULES)
     expect("a call", "nobody answers it" in ada(cluster, "call", "tools-x.add")[1], True)
     for words, lacks in (("send orders.cards.new x", "write on topic:orders.cards.new"), ("receive bank", "see on stream:bank"),
                          ("stream", "see on stream:*"), ("queue retry mail", "run on *"), ("call bank.pay", "write on topic:bank.pay")):
