@@ -110,6 +110,11 @@ static enum kith_client_result check_socket_file(struct kith_client *c)
 
 static enum kith_client_result read_key(struct kith_client *c, const struct kith_client_options *o)
 {
+    if (!o->key && c->token.len)
+        return failed(c, KITH_CLIENT_BAD_KEY,
+                      "this token is none of `kith token create` or `kith login`, so it does not "
+                      "lead to %s by itself: use it by HTTP or at a daemon's socket",
+                      name_of(c));
     if (!o->key)
         return failed(c, KITH_CLIENT_BAD_KEY,
                       "%s wants a key: make one with `kith cluster init` or "

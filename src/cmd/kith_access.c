@@ -164,13 +164,7 @@ int kith_token_revoke(struct kith *k)
 
 int kith_show_identity(struct kith *k, const struct identity_told *who)
 {
-    struct role_list roles = {.roles = who->roles, .roles_n = who->roles_n};
-
     view_answer(&k->out, WIRE_IDENTITY_TOLD, who, kith_style(k, VIEW_ONE));
-    if (!object_wanted(k)) {
-        buf_byte(&k->out, '\n');
-        view_answer(&k->out, WIRE_ROLE_LIST, &roles, kith_style(k, VIEW_LIST));
-    }
     return kith_print(k);
 }
 

@@ -4,6 +4,7 @@
 #include "cmd/kith_ask.h"
 #include "cmd/kith_folder.h"
 #include "cmd/oidc.h"
+#include "spec/encoding.h"
 #include "store/file.h"
 #include "wire/gen/access.h"
 
@@ -19,6 +20,7 @@ static void trim(struct buf *text)
 {
     size_t from = 0;
 
+    encoding_make_plain(text);
     while (text->len && text->data[text->len - 1] <= ' ')
         text->len--;
     while (from < text->len && text->data[from] <= ' ')

@@ -286,7 +286,7 @@ int kith_cluster_rotate(struct kith *k)
                 &mem,
                 "the cluster has new keys; hosts change over within seconds (`kith cluster keys`), "
                 "and join tokens of before are void. Back up the operator's folder again, and give %s "
-                "to whoever connects with a key of their own, for `kith key renew`",
+                "to whoever connects with a key of their own, for `kith key renew`. Access tokens of before no longer work with `kith -a`: make them again, and restart services that use theirs so",
                 path_of(k, NOTICE_FILE, &mem)))};
 
         view_answer(&k->out, WIRE_DONE, &says, kith_style(k, VIEW_LIST));

@@ -113,6 +113,10 @@ int kith_secret_set(struct kith *k)
     if (status == KITH_DONE && value.len > SEALED_VALUE_MAX)
         status = kith_failed("the value is too long: a secret has %u KiB at most",
                              SEALED_VALUE_MAX / 1024);
+    if (status == KITH_DONE &&
+        bytes_starts(bytes_of(value.data, value.len), bytes_str("\xef\xbb\xbf")))
+        kith_tell(
+            "warning: the value begins with a byte-order mark, which is kept as a part of it");
     if (status == KITH_DONE)
         status = put(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
     keys_wipe(&value, sizeof(value));

@@ -191,6 +191,7 @@ def wrong_tokens_are_told_apart_at_each_door(cluster):
 
     def changed(at):
         return "kith_" + base64.urlsafe_b64encode(raw[:at] + bytes([raw[at] ^ 1]) + raw[at + 1:]).decode().rstrip("=")
+    expect("one that leads nowhere", "this token is none of" in kith(cluster, peer.addr, "abc", "services")[1], True)
     wait("it expires", lambda: "expired" in ask(peer, "GET", "/api/v1/whoami", expired)[2], 30)
     for token, says in ((expired, "expired"), (changed(0), "another cluster"), (changed(len(raw) - 1), "does not know"),
                         (expired[:-9], "damaged")):
@@ -254,6 +255,19 @@ def a_revoked_token_is_refused_everywhere(cluster):
     stream.close()
 
 
+def a_program_ends_with_the_right_to_run_it(cluster):
+    """By a revocation, asked at one host; by a change of the role, asked at the other. Nothing else would end it for 30 s."""
+    put_role(cluster, "runner", [("run", "*")])
+    ends = (lambda: cluster.peers[0].kith("token", "revoke", "runner"), lambda: put_role(cluster, "runner", [("see", "*")]))
+    for peer, end in zip(cluster.peers, ends):
+        token = token_of(cluster, "runner", "runner")
+        talk = start_kith(cluster, peer.addr, token, "exec", "bank", "--", "sh", "-c", "echo $$; while sleep 0.2; do echo; done")
+        pid = int(talk.stdout.readline())
+        end()
+        talk.communicate(timeout=60)
+        wait("it ends", lambda p=pid: not os.path.exists(f"/proc/{p}"), 20)
+
+
 def an_instance_speaks_for_its_service(cluster):
     peer = cluster.peers[0]
     token = peer.kith("logs", "shop").split()[-1]
@@ -272,7 +286,8 @@ def people_log_in_and_out(cluster):
     """People log in with nothing but a token, which outlives a restart of the daemon."""
     peer, folder = cluster.peers[1], os.path.join(cluster.folder, "ada")
     token = token_of(cluster, "ada", "viewer")
-    cluster.kith("login", write(cluster, "ada.token", token + "\n"), "--dir", folder, addr=peer.addr)
+    cluster.kith("login", write(cluster, "ada.token", "\ufeff" + token + "\r\n"), "--dir", folder, addr=peer.addr)
+    expect("her roles, once", cluster.kith("whoami", "--dir", folder, addr=peer.addr).count("see on *"), 1)
     expect("its file", os.stat(os.path.join(folder, "login.token")).st_mode & 0o777, 0o600)
     peer.kill()
     peer.start()
@@ -325,6 +340,7 @@ def main():
         return story(*on(cluster, each_cell_is_as_the_model_says, the_peers_own_token_and_keys_have_their_roles,
                          wrong_tokens_are_told_apart_at_each_door, all_programs_ask_with_the_token,
                          lists_are_filtered_and_say_so, a_revoked_token_is_refused_everywhere,
+                         a_program_ends_with_the_right_to_run_it,
                          an_instance_speaks_for_its_service, what_there_was_goes_on_until_a_role_says_otherwise,
                          too_many_requests_are_told_to_wait, people_log_in_and_out))
 
