@@ -515,7 +515,7 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
     peer = cluster.peers[0]
     path = os.path.join(cluster.folder, "role.yaml")
     with open(path, "w", encoding="utf-8") as file:
-        file.write("role: front\nrules: [{may: run, on: 'service:web'}, {may: see, on: 'service:api'}]\n")
+        file.write("role: front\nrules: [{may: run, on: 'service:web'}, {may: see, on: 'service:api'}]\nlimits: {requests: 10}\n")
     peer.kith("role", "apply", path)
     b.look(1440)
     b.open("about:blank")
@@ -531,6 +531,11 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
             expect("what he may not see", "store" in b.text(), False)
         else:
             eventually("its buttons", lambda changes=changes: (("button", "Restart") in b.tree()) == changes)
+    b.open(ui(peer, "hosts"))
+    b.sees("Your roles let you see no host.")
+    b.open(ui(peer, "keys"))
+    b.sees("ada")
+    expect("a button that he has no use for", ("button", "New key") in b.tree(), False)
     peer.kith("token", "revoke", "ada")
     b.open(ui(peer))
     b.sees("Sign in")

@@ -12,6 +12,23 @@ export class Refused extends Error {
 
 /** @typedef {{needed: boolean, signed_in: boolean, reads: boolean, possible: boolean, by_roles: boolean, name: string, version: string}} Session */
 
+const TRIES = 10;
+
+/**
+ * A page makes more requests at once than a role may allow in a second. Those that are told to wait have done nothing.
+ * @param {string} path
+ * @param {RequestInit} options
+ * @returns {Promise<Response>}
+ */
+async function patiently(path, options) {
+    for (let tries = 1; ; tries++) {
+        const answer = await fetch(path, options);
+        if (answer.status !== 429 || tries === TRIES)
+            return answer;
+        await new Promise((go) => setTimeout(go, 500 + 1000 * Math.random()));
+    }
+}
+
 /**
  * @param {string} path
  * @param {RequestInit} [options]
@@ -20,7 +37,7 @@ export class Refused extends Error {
 export async function ask(path, options) {
     let answer;
     try {
-        answer = await fetch(path, {credentials: "same-origin", ...options});
+        answer = await patiently(path, {credentials: "same-origin", ...options});
     } catch {
         throw new Refused(0, "", "this peer does not answer");
     }

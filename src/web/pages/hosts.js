@@ -82,7 +82,7 @@ function all(members, text) {
                     {name: "Tags", kind: "widest", cell: (m) => said(Object.entries(m.tags).map(([k, v]) => `${k}=${v}`).join(", "), "cut")},
                     {name: "", kind: "end act", cell: (m) => actions(m, cut)},
                 ],
-            }) : empty("No host has ", said(text), " in its name, address, state or tags."),
+            }) : !words.length ? empty("Your roles let you see no host.") : empty("No host has ", said(text), " in its name, address, state or tags."),
             words.length ? null : map(members, session.name),
         ],
     };

@@ -7,7 +7,7 @@ import {button, empty, heading, link, missing, panel, said} from "./parts.js";
 import {table} from "./rows.js";
 import {filter} from "./services.js";
 import {openSignIn} from "./sign.js";
-import {allowed, touchAll, use} from "./state.js";
+import {allowed, touchAll, use, writesKeys} from "./state.js";
 import {h} from "./view.js";
 import {count, size} from "./words.js";
 
@@ -123,7 +123,7 @@ export function page(_, query) {
     return {
         title: key || folder || "Keys",
         content: [
-            heading(key || folder || "Keys", button("New key", () => create(key ? key.replace(/[^/]*$/, "") : folder))),
+            heading(key || folder || "Keys", writesKeys() ? button("New key", () => create(key ? key.replace(/[^/]*$/, "") : folder)) : null),
             key || folder ? null : filter("Find a key", text),
             ...key ? one(key) : folderOf(folder, text),
         ],

@@ -158,6 +158,16 @@ export function use(path, about, lasts) {
 const RIGHTS_MS = 60000;
 
 /**
+ * Whether some rule lets who has signed in change some key; which ones shows when it is tried.
+ * @returns {boolean}
+ */
+export function writesKeys() {
+    /** @type {{may: string, on: string}[]} */
+    const rules = session.by_roles ? (identity()?.roles || []).flatMap((/** @type {any} */ role) => role.rules) : [{may: "write", on: "*"}];
+    return rules.some((rule) => ["write", "run", "grant"].includes(rule.may) && (rule.on === "*" || rule.on.startsWith("key:")));
+}
+
+/**
  * Whether to offer something: the peer is asked what the roles of who has signed in allow. Who goes by none is offered all, and asked to sign in.
  * @param {string} right
  * @param {string} object such as service:web
