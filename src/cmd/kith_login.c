@@ -218,10 +218,14 @@ static void revoke_own(struct kith *k, struct buf *token)
 
 int kith_logout(struct kith *k)
 {
+    const char *given = getenv("KITH_TOKEN"); /* it comes before a login, here as everywhere */
     struct buf token = {0}, path = {0};
     int status = KITH_DONE;
 
-    if (!read_kept(k, &token) || !folder_path(k, &path, LOGIN_FILE)) {
+    if (given && *given && args_has(&k->args, FLAG_REVOKE)) {
+        status =
+            ask_and_show(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, VIEW_LIST);
+    } else if (!read_kept(k, &token) || !folder_path(k, &path, LOGIN_FILE)) {
         kith_tell("you are not logged in");
     } else {
         if (args_has(&k->args, FLAG_REVOKE))

@@ -299,6 +299,9 @@ def people_log_in_and_out(cluster):
     cluster.kith("logout", "--revoke", "--dir", folder, addr=peer.addr)
     expect("afterwards", kith(cluster, peer.addr, token, "members")[0], 1)
     cluster.wait_alive(60)
+    token = token_of(cluster, "job", "viewer")
+    expect("with the token of a job", kith(cluster, peer.addr, token, "logout", "--revoke")[0], 0)
+    expect("afterwards", kith(cluster, peer.addr, token, "members"), (1, "kith: the token was revoked\n"))
 
 
 def addresses_by_dns(peer, name):
