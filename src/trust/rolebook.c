@@ -278,6 +278,9 @@ enum bearer_problem rolebook_holder(struct rolebook *r, const struct key32 *hash
     }
     enum bearer_problem problem = rolebook_token_state(&e->token, wall_us);
 
+    /* Its issuer was removed by somebody who did not know of it, behind a cut. */
+    if (!problem && e->token.login.len && !find(r, TABLE_ID_LOGIN, e->token.login))
+        problem = BEARER_REVOKED;
     rolebook_subject(r, e->token.name, e->token.roles, problem ? 0 : e->token.roles_n, ret);
     ret->token = &e->token;
     ret->pace = &e->pace;

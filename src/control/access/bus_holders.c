@@ -55,7 +55,7 @@ void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn
     struct row held;
     bool matters = row->table == TABLE_ID_BUS_HOLDER;
 
-    if (row->table == TABLE_ID_ROLE)
+    if (row->table == TABLE_ID_ROLE || row->table == TABLE_ID_LOGIN)
         matters = c->catalog.bus_users.count > 0;
     else if (!matters)
         matters = state_look(t->state, TABLE_ID_BUS_HOLDER,

@@ -13,17 +13,21 @@ void app_token_start(struct context *c, const struct event_start *start)
              "kith instance tokens", ulid_bytes(&start->node));
 }
 
-static void give(struct turn *t, const struct local *i, struct bytes key)
+/* Of a service that was renamed it has both names: the process may still go by the one in its specification. */
+static void give(const struct context *c, struct turn *t, const struct local *i, struct bytes key)
 {
     struct ulid_text id = ulid_text(&i->id);
     struct arena mem = {0};
     struct buf value = {0};
-    struct bytes role =
-        bytes_str(arena_printf(&mem, ROLEBOOK_APP BYTES_FMT, BYTES_ARG(i->spec->name)));
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    struct bytes name = s && s->known ? s->row.name : i->spec->name;
+    struct bytes roles[] = {
+        bytes_str(arena_printf(&mem, ROLEBOOK_APP BYTES_FMT, BYTES_ARG(name))),
+        bytes_str(arena_printf(&mem, ROLEBOOK_APP BYTES_FMT, BYTES_ARG(i->spec->name)))};
     struct token_row row = {.accessor = bytes_str(id.s),
-                            .name = role,
-                            .roles = &role,
-                            .roles_n = 1,
+                            .name = roles[0],
+                            .roles = roles,
+                            .roles_n = bytes_equal(roles[0], roles[1]) ? 1 : 2,
                             .made_ms = i->token_ms};
 
     token_row_encode(&value, &row);
@@ -77,7 +81,7 @@ void app_token_follow(const struct context *c, struct turn *t, const struct loca
     struct token_key key = key_of(c, i);
 
     if (!state_get(t->state, TABLE_ID_APP_TOKEN, bytes_of(&key, sizeof(key))))
-        give(t, i, bytes_of(&key, sizeof(key)));
+        give(c, t, i, bytes_of(&key, sizeof(key)));
 }
 
 static bool has_process(const struct locals *locals, const struct row *row)

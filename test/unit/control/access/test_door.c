@@ -258,6 +258,44 @@ static void many_wrong_tokens_are_one_line_a_minute(void **state)
     assert_int_equal(log_lines, 2);
 }
 
+static void a_login_behind_a_cut_does_not_outlive_its_issuer(void **state)
+{
+    struct world *w = *state;
+    struct bytes viewer = bytes_str("viewer");
+    struct put_login issuer = {.login.name = bytes_str("company")};
+    struct put_token ann = {.token = {.roles = &viewer, .roles_n = 1, .login = issuer.login.name}};
+
+    assert_true(ask(w, 0, NULL, WIRE_PUT_LOGIN, &issuer));
+    world_pass(w, 10 * KITH_MS);
+    world_isolate(w, 2);
+    issuer.drop = true;
+    assert_true(ask(w, 0, NULL, WIRE_PUT_LOGIN, &issuer));
+    assert_int_equal(bearer_hash_text(&ann.hash, bytes_str("ann"), &world_cluster), 0);
+    assert_true(ask(w, 2, NULL, WIRE_PUT_TOKEN, &ann) && is_good(w, 2, "ann"));
+    heal_all(w);
+    for (unsigned node = 0; node < 3; node++)
+        assert_true(!is_good(w, node, "ann") && world_refused(w, "revoked"));
+}
+
+static void a_renamed_service_has_a_token_for_both_names(void **state)
+{
+    struct world *w = *state;
+    struct change rename = {
+        .kind = COMMAND_KIND_RENAME, .service = bytes_str("shop"), .name = bytes_str("store")};
+    char token[256];
+
+    assert_true(apply(w, NULL, world_mode("shop", 1, "${token}")));
+    world_until(w, world_healthy(w, 0, "shop") == 1, KITH_MIN);
+    assert_true(ask(w, 0, NULL, WIRE_CHANGE, &rename));
+    world_change(w, 0, COMMAND_KIND_RESTART, "store", 0, false);
+    world_pass(w, 30 * KITH_SEC);
+    assert_int_equal(sscanf(world_env(w, "shop"), "MODE=%255[^;]", token), 1);
+    assert_true(ask(w, 0, token, WIRE_REGISTER_ENDPOINT,
+                    &(struct register_endpoint){.service = rename.name}));
+    assert_true(ask(w, 0, token, WIRE_REGISTER_ENDPOINT,
+                    &(struct register_endpoint){.service = rename.service}));
+}
+
 static void a_hash_is_no_token(void **state)
 {
     struct world *w = *state;
@@ -658,6 +696,8 @@ int main(void)
         STORY(a_revocation_for_all_names_who_is_cut_off),
         STORY(tokens_of_every_wrong_kind_are_told_apart),
         STORY(many_wrong_tokens_are_one_line_a_minute),
+        STORY(a_login_behind_a_cut_does_not_outlive_its_issuer),
+        STORY(a_renamed_service_has_a_token_for_both_names),
         STORY(a_hash_is_no_token),
         STORY(an_instance_has_a_token_while_it_runs),
         STORY(a_restart_ends_the_token_of_an_instance),
