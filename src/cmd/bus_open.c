@@ -154,7 +154,7 @@ bool bus_open_quietly(struct bus_link *ret, struct kith *k)
 
     *ret = (struct bus_link){.k = k, .roams = true, .holder.is = says && says->holder};
     bus_renew(ret);
-    if (ret->holder.is) /* servers learn of a token's key in a moment */
+    if (says && says->holder) /* servers learn of a token's key in a moment */
         return says->servers_n &&
                bus_may(ret, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)) &&
                bus_open_again(ret) == KITH_DONE;
