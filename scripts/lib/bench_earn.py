@@ -101,7 +101,8 @@ def latency(rows: Rows, h1: Peer, rounds: int) -> None:
     with open(os.path.join(h1.cluster.folder, "web.py"), "w", encoding="ascii") as file:
         file.write(WEB)
     apply(h1, f"service: web\nrun: {{exec: [/usr/bin/python3, {file.name}, '${{addr}}', '${{port.udp}}']}}\nports: {{udp: auto}}\n---\n"
-          "service: busy\ncount: 0\nrun: {exec: [/usr/bin/python3, -c, 'import signal; signal.alarm(600); any(iter(int, 1))']}\nstop: {after: off}\n"
+          "service: busy\ncount: 0\nstop: {after: off}\n"
+          "run: {exec: [/usr/bin/python3, -c, 'import signal; signal.alarm(600); any(iter(int, 1))']}\n"
           "resources: {limits: {cpu: 1}}\n")
     h1.kith("earn", "set", "storj", "service=busy")
     wait_counts(h1, {"web": 1})
