@@ -31,7 +31,8 @@
 void owners_start(struct state *s, const uint8_t secret[SIGNATURE_SECRET_BYTES]);
 /* Fills in what this peer's member row says of its signatures. */
 void owners_describe(const struct state *s, struct member_row *row);
-/* Signs what was written to own tables and is not signed yet. Rows that were read before stay readable, and unsigned. */
+/* Signs what was written to own tables and is not signed yet. Rows that were read before stay readable, and
+ * unsigned. */
 void owners_sign(struct state *s);
 
 enum owners_doubt {
