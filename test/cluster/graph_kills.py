@@ -86,7 +86,9 @@ def come_up_in_order(cluster):
         healthy = seen(peer, "instance-running")
         for name, places in seen(peer, "instance-starting", own=True).items():
             starts += 1
-            expect("not healthy when %s started" % name, [need for need in NEEDS[name] if healthy[need][0] > places[0]], [])
+            # What a peer first hears of in a burst of rows, and healthy, has no event.
+            late = [need for need in NEEDS[name] if healthy[need] and healthy[need][0] > places[0]]
+            expect("not healthy when %s started" % name, late, [])
     expect("starts that were looked at", starts >= len(NEEDS), True)
 
 
