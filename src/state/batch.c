@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "state/merge.h"
+#include "state/owners.h"
 
 #include <string.h>
 
@@ -211,7 +212,7 @@ size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max)
     for (; b->looked_at < list->count && n < max; b->looked_at++) {
         const struct marked *x = list->items[b->looked_at];
 
-        if (x && table_rule(content_table(x->content)) == RULE_OWN)
+        if (x && owners_sign_table(content_table(x->content)))
             ret[n++] = x->content;
     }
     return n;

@@ -34,6 +34,11 @@ void owners_free(struct state *s)
     mem_free(s->owners);
 }
 
+bool owners_sign_table(enum table_id table)
+{
+    return table_rule(table) == RULE_OWN && table != TABLE_ID_COMMAND_EVENT;
+}
+
 /* ---- whose key counts ---- */
 
 static bool is_member_row(const struct row *row)
@@ -178,7 +183,7 @@ static struct content *next_of(struct state *s, const struct ulid *node, struct 
            !bytes_starts(content_key(c), ulid_bytes(node))) {
         if (++table == TABLE_COUNT)
             return NULL;
-        c = table_rule((enum table_id)table) == RULE_OWN
+        c = owners_sign_table((enum table_id)table)
                 ? table_from(&s->table, (enum table_id)table, ns, ulid_bytes(node))
                 : NULL;
     }

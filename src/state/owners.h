@@ -26,6 +26,10 @@
 #include "state/signature.h"
 #include "state/state.h"
 
+/* Own tables, but for the histories of commands: a decision about a batch carries those of its executor, who may be
+ * lost before it has signed them. They say no more than the commands themselves, which any member may write. */
+bool owners_sign_table(enum table_id table);
+
 /* From now on this state signs and checks. After what was stored is loaded and the incarnation is set. At the first
  * start with signatures it checks what it holds, and writes its own rows again. */
 void owners_start(struct state *s, const uint8_t secret[SIGNATURE_SECRET_BYTES]);

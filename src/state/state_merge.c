@@ -94,7 +94,7 @@ static int merge(struct state *s, struct bytes record, enum way way)
     const struct row *held = old ? content_row(old, &s->scratch) : NULL;
     if (held && row_order(&row, held, &s->scratch) < 0)
         return refuse_loser(s, &row, held);
-    bool is_signed = s->owners && table_rule(row.table) == RULE_OWN;
+    bool is_signed = s->owners && owners_sign_table(row.table);
     if (is_signed && (r = owners_judge(s, &row, held != NULL, way == BELIEVED)) != 0)
         return r;
     if (held && row_conflicts(&row, held, &s->scratch))
