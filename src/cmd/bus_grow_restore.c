@@ -133,6 +133,22 @@ static bool is_everywhere(const json_t *info)
     return json_array_size(others) == BUS_SERVERS - 1;
 }
 
+/* Consumers come back with their stream, and the servers learn of them afterwards. */
+static bool has_consumers(struct bus_link *b, const char *name, const json_t *info)
+{
+    struct bus_refusal refusal;
+    char what[160];
+
+    snprintf(what, sizeof(what), "CONSUMER.NAMES.%s", name);
+    json_t *known = bus_try(b, what, NULL, &refusal);
+    bool ret = known && json_integer_value(json_object_get(known, "total")) >=
+                            json_integer_value(
+                                json_object_get(json_object_get(info, "state"), "consumer_count"));
+
+    json_decref(known);
+    return ret;
+}
+
 /* Until the other two servers have all of it: then the loss of one costs nothing. */
 static int wait_for_copies(struct bus_link *b, const char *name)
 {
@@ -141,7 +157,7 @@ static int wait_for_copies(struct bus_link *b, const char *name)
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
     for (;;) {
         json_t *info = bus_ask(b, what, NULL);
-        bool done = is_everywhere(info);
+        bool done = is_everywhere(info) && has_consumers(b, name, info);
 
         json_decref(info);
         if (done || !info)

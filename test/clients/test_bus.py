@@ -162,7 +162,7 @@ def interrupt(cluster, copy, ending, how):
 
 def grow_with_interruptions(cluster, copy):
     """Everybody is told of the folder, no other one is taken, and a stream that is in the way holds up no other."""
-    expect("after Ctrl-C", "run the same command again" in interrupt(cluster, copy, ".snapshot", signal.SIGINT), True)
+    expect("when it is told to end", "run the same command again" in interrupt(cluster, copy, ".snapshot", signal.SIGTERM), True)
     for words in (["messages", "grow", copy + "2"], ["send", "mail", "x"], ["send", "mail.x", "x"], ["queue", "new", "fresh"]):
         says(cluster, 1, "kith messages grow %s (on" % os.path.realpath(copy), *words)
     says(cluster, 0, "is growing", "messages")
@@ -205,7 +205,7 @@ def one_server_becomes_three(cluster):
     first.kith("send", "alarms", "wake up", "--after", "3s")
     with open(os.path.join(cluster.folder, "followed"), "w+", encoding="utf-8") as out:
         first.kith("stream", "new", "NEWS")
-        with begun(cluster, "receive", "NEWS", "--follow", "--count", "1", stdout=out) as follower:
+        with begun(cluster, "receive", "NEWS", "--follow", "--count", "1", "--timeout", "5m", stdout=out) as follower:
             grow_with_interruptions(cluster, copy)
             first.kith("send", "NEWS", "it has grown")
             follower.wait(60)

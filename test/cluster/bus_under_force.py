@@ -431,8 +431,8 @@ def the_disks_are_full(cluster):
     nothing_is_lost(cluster)
 
 
-STEPS = (one_becomes_three, daemons_are_upgraded, servers_are_restarted, processes_are_killed, clients_change_their_server,
-         advisories_are_lost, the_power_fails, a_host_is_replaced, a_client_never_reads, the_disks_are_full)
+STEPS = (one_becomes_three, daemons_are_upgraded, servers_are_restarted, processes_are_killed, advisories_are_lost, the_power_fails,
+         a_host_is_replaced, a_client_never_reads, the_disks_are_full, clients_change_their_server)
 
 
 def main():
