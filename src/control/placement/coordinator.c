@@ -82,7 +82,9 @@ bool place_voter(const struct catalog *c, const struct ulid *service, struct uli
     for (uint32_t i = 0; i < c->voters.n; i++) {
         const struct member *m = members_get(c->members, &c->voters.list[i].node);
 
-        if (m && is_eligible(c, &m->id) && voters_have(c, &m->id))
+        /* One of an earlier version, back after the set began, would ask without it and be refused by all. */
+        if (m && m->row && m->row->feature >= FEATURE_VOTERS && is_eligible(c, &m->id) &&
+            voters_have(c, &m->id))
             stand(&e, m, score_of_voter(c, i, service, m), ret);
     }
     return e.found;

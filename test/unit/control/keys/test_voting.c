@@ -257,6 +257,23 @@ static void there_is_no_set_while_an_earlier_version_lives(void **state)
     world_free(w);
 }
 
+static void a_voter_of_an_earlier_version_is_not_asked_to_decide(void **state)
+{
+    (void)state;
+    for (unsigned old = 0; old < 3; old++) {
+        struct world *w = world_new(3);
+        struct ulid keeper;
+
+        world_until(w, all_have(w, 3), 1 * KITH_SEC);
+        w->nodes[old].older = FEATURE_LEVEL - FEATURE_VOTERS + 1;
+        world_revive(w, old);
+        world_pass(w, KITH_SEC);
+        assert_true(control_keys_keeper(&w->nodes[(old + 1) % 3].control->context, &keeper));
+        assert_false(ulid_equal(&keeper, &w->nodes[old].id));
+        world_free(w);
+    }
+}
+
 /* ---- rows first ---- */
 
 /* A lock that two of four have on record: of the three that are left two could miss it. */
@@ -304,6 +321,7 @@ int main(void)
         cmocka_unit_test(who_leaves_is_not_waited_for),
         cmocka_unit_test(an_earlier_majority_decides_nothing),
         cmocka_unit_test(who_knows_of_no_set_is_refused),
+        cmocka_unit_test(a_voter_of_an_earlier_version_is_not_asked_to_decide),
         cmocka_unit_test(there_is_no_set_while_an_earlier_version_lives),
         cmocka_unit_test(a_set_waits_until_a_majority_has_what_was_decided),
     };
