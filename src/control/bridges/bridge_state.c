@@ -57,7 +57,8 @@ bool bridge_state_carrier(const struct turn *t, const struct members *members, s
 bool bridge_state_first(const struct turn *t, const struct members *members, struct bytes bridge,
                         const struct ulid *self)
 {
-    uint32_t first = GATEWAYS_CARRIERS, own = gateways_rank(members, bridge, self);
+    const struct member *first = NULL;
+    uint32_t first_rank = 0;
     struct bridge_state_row says;
     struct arena mem = {0};
 
@@ -66,10 +67,15 @@ bool bridge_state_first(const struct turn *t, const struct members *members, str
             continue;
         uint32_t rank = gateways_rank(members, bridge, &m->id);
 
-        first = rank < first ? rank : first;
+        /* The other side may have connected with none of the carriers; the rest have one rank. */
+        if (!first || rank < first_rank ||
+            (rank == first_rank && ulid_compare(&m->id, &first->id) < 0)) {
+            first = m;
+            first_rank = rank;
+        }
     }
     arena_deinit(&mem);
-    return own < GATEWAYS_CARRIERS && own == first;
+    return first && ulid_equal(&first->id, self);
 }
 
 /* Smaller changes are not worth a row. */
