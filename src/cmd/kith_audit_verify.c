@@ -17,7 +17,8 @@
 struct verifier {
     struct audit_head *heads; /* from elsewhere, of all logs */
     size_t heads_n;
-    bool mixed; /* the logs of several hosts follow each other */
+    size_t given_n; /* the first so many are from the user's file */
+    bool mixed;     /* the logs of several hosts follow each other */
     /* The log that is being read. */
     bool reading;
     struct audit_verdict now;
@@ -54,6 +55,15 @@ static void name_log(struct verifier *v, const struct ulid *node, struct bytes h
     }
 }
 
+static bool is_held_by_given(const struct verifier *v)
+{
+    for (size_t i = 0; i < v->given_n; i++) {
+        if (ulid_equal(&v->heads[i].node, &v->now.node) && v->heads[i].of.number >= v->check.first)
+            return true;
+    }
+    return false;
+}
+
 /* `trouble`: why it could not be read to its end; NULL: it could. */
 static void end_log(struct verifier *v, const char *trouble)
 {
@@ -65,6 +75,10 @@ static void end_log(struct verifier *v, const char *trouble)
     else if (!c->bad)
         buf_printf(&c->why, "it cannot be verified: %s", trouble);
     ret->good = !c->why.len;
+    if (ret->good && v->given_n && !is_held_by_given(v))
+        kith_tell("none of the given heads covers a line of " BYTES_FMT
+                  ", so it is not noticed if that log was cut off at its end or written anew",
+                  BYTES_ARG(ret->host));
     ret->first = c->first;
     ret->last = c->end.number;
     ret->heads = c->heads;
@@ -87,8 +101,9 @@ static void find_log(struct verifier *v, struct bytes text)
 
     if (!audit_line_read(&line, text) || ulid_parse(&node, line.node) != 0)
         return;
-    if (v->reading && !ulid_equal(&node, &v->now.node) &&
-        !keys_equal(&line.prev, &v->check.end.hash))
+    bool follows = v->check.end.number && keys_equal(&line.prev, &v->check.end.hash);
+
+    if (v->reading && !ulid_equal(&node, &v->now.node) && !follows)
         end_log(v, /* trouble= */ NULL);
     if (!v->reading)
         name_log(v, &node, audit_line_text(&line, "host"));
@@ -239,7 +254,8 @@ static int verify_export(struct verifier *v, const char *path)
     int status =
         ferror(file) ? kith_failed("cannot read %s: %s", path, strerror(errno))
         : !v->reading
-            ? kith_failed("%s has no line of an audit log, as `kith audit export` prints them",
+            ? kith_failed("%s has no line of an audit log, as `kith audit export` prints them "
+                          "(a copy with CRLF line ends has none)",
                           path)
             : KITH_DONE;
 
@@ -270,6 +286,9 @@ static int verify_path(struct verifier *v, const char *path, const char *heads)
 {
     int status = heads ? read_heads(v, heads) : KITH_DONE;
 
+    v->given_n = v->heads_n;
+    if (status == KITH_DONE && heads && !v->given_n)
+        return kith_failed("%s has no heads: save them again with `kith audit heads`", heads);
     if (status == KITH_DONE)
         status = is_folder(path) ? verify_folder(v, path) : verify_export(v, path);
     if (status == KITH_DONE && v->mixed)

@@ -1,12 +1,27 @@
 #include "cmd/kith_earlier.h"
 
+#include "cmd/kith_login.h"
 #include "control/commands/vet.h"
+#include "trust/keys.h"
 
 #define FIRST_VERSION "0.1."
 #define FIRST_FEATURE 1
 
+static bool has_token(const struct kith *k)
+{
+    struct buf token = {0};
+    bool has = login_read_token(k, &token);
+
+    keys_wipe(token.data, token.len);
+    buf_deinit(&token);
+    return has;
+}
+
 bool earlier_is_peer(struct kith *k, int timeout_ms)
 {
+    /* 0.1 answers nothing that comes with a token, and a later peer may refuse the question and log that. */
+    if (has_token(k))
+        return false;
     struct ask a = ask_once(k, WIRE_GET_INFO, &(struct get_info){0}, timeout_ms);
     const struct info *says = a.answer;
 

@@ -115,7 +115,7 @@ static const struct verb verbs[] = {
     {"audit", "[HOST]", 0, 1, F(WHO) | F(OBJECT) | F(SINCE) | F(LIMIT),
      "who changed what, and who was refused",
      "Of all hosts, in order of time: the newest 100 lines, or those --since. It needs `kith audit on` first. With -o wide or\n"
-     "json it also shows the rule that decided and the trace id. Exit status 1: some host's lines are missing.\n"
+     "json it also shows the rule that decided and the trace id. Exit status 1: a host could not be asked.\n"
      "See also `kith audit` with on, off, status, verify, export, heads and residency.\n",
      kith_audit},
     {"token new", "", 0, 0,

@@ -345,6 +345,7 @@ void acl_token_update(struct exchange *x)
     } else if ((e = find(x)) != NULL) {
         memcpy(request.hash.b, e->key.data, sizeof(request.hash.b));
         request.token.name = e->token.name;
+        request.token.accessor = e->token.accessor; /* for the audit log */
         acl_ask(x, WIRE_PUT_TOKEN, &request, written);
     }
     json_decref(body);

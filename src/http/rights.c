@@ -128,7 +128,10 @@ static void tell_peer(struct exchange *x, const struct authority_subject *who,
         hub->untold++;
         return;
     }
-    route_allow(&verb, x->method);
+    if (x->method == METHOD_GET) /* which stands for HEAD too */
+        buf_str(&verb, "GET");
+    else
+        route_allow(&verb, x->method);
     buf_printf(&verb, " %s", x->match.route->path);
     says.verb = wire_text_clip(buf_bytes(&verb), ACCESS_DECISION_VERB_MAX);
     says.from = client_of(x, client);

@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import sys
+from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
@@ -42,7 +43,7 @@ def verdicts(peer, *words):
 def every_door_has_its_line(cluster):
     """changes and refusals at all doors of two hosts are shown by either, without a value or a token"""
     a, b = cluster.peers
-    a.kith("audit", "on", "--ack", "all")
+    expect("what is kept", "size 1GiB, age 90d, without --all" in a.kith("audit", "on", "--ack", "all"), True)
     ada = a.kith("token", "create", "ada", "--role", "operator", "--ack", "all").strip()
     bob = a.kith("token", "create", "bob", "--role", "viewer", "--ack", "all").strip()
     wait("HTTP knows the tokens", lambda: ask(b, "GET", "/api/v1/whoami", bob)[0] == 200, 30)
@@ -57,10 +58,17 @@ def every_door_has_its_line(cluster):
 
     wanted = [(b.name, "ada", "allowed", TRACE), (b.name, "bob", "refused", TRACE), (b.name, "bob", "refused", TRACE)]
     wait("the lines about the key", lambda: told("--object", "key:shop/*") == wanted, 30)
+    expect("the verb of a refused GET", a.ask("audit", "--object", "key:shop/*")[-1]["verb"], "GET /v1/kv/*")
     expect("ada's lines", told("--who", "ada", "--since", "1h"), wanted[:1])
     expect("the newest one", [e["object"] for e in b.ask("audit", "-n", "1")], ["secret:password"])
+    key = b.ask("audit", "-n", "1")[0]["accessor"]
+    expect("the lines of that key", [e["object"] for e in b.ask("audit", "--who", key)], ["secret:password"])
     page = json.loads(ask(b, "GET", "/api/v1/audit?node=%s&object=token:bob" % a.name, ada)[1])
     expect("a's lines by b's HTTP", ([e["verb"] for e in page["lines"]], page["next"]), (["put_token"], None))
+    a.kith("role", "apply", write(cluster, "role.yaml", 'role: shop\nrules: [{may: see, on: cluster}, {may: run, on: "service:shop-*"}]\n'))
+    with mock.patch.dict(os.environ, KITH_TOKEN=a.kith("token", "create", "eve", "--role", "shop").strip()):
+        a.kith("apply", write(cluster, "bank.yaml", "service: bank\nrun: {exec: [/bin/true]}\npriority: 1\n"), check=False)
+    expect("an apply asks for nothing else", [e["verb"] for e in a.ask("audit", "--who", "eve")], ["apply"])
     exported = b.kith("audit", "export")
     expect("what no line may have", [text for text in (VALUE, ada, bob) if text in exported], [])
 
@@ -73,6 +81,12 @@ def an_export_is_verified_without_a_peer(cluster):
     expect("both logs", verdicts(a, write(cluster, "export", exported), heads), {a.name: "good", b.name: "good"})
     lines = exported.splitlines(keepends=True)
     expect("the second line's prev", json.loads(lines[1])["prev"], hashlib.blake2b(lines[0].encode(), digest_size=32).hexdigest())
+    expect("a damaged first line", sorted(map(str, verdicts(a, write(cluster, "damaged", "X" + exported), heads).values())), ["1", "good"])
+    done = a.kith("audit", "verify", write(cluster, "export", exported), write(cluster, "none", ""), check=False)
+    expect("an empty file of heads", (done.returncode, "has no heads" in done.stderr), (1, True))
+    some = write(cluster, "some", a.kith("audit", "heads", a.name))
+    done = a.kith("audit", "verify", write(cluster, "export", exported), some, check=False)
+    expect("the logs without a head", [p.name for p in (a, b) if "covers a line of %s," % p.name in done.stderr], [b.name])
     third = json.loads(lines[2])["host"]
     kept = [line for line in lines if json.loads(line)["host"] != third or json.loads(line)["n"] < 3]
     expect("one that is cut off", verdicts(a, write(cluster, "export", "".join(kept)), heads)[third], 3)

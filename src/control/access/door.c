@@ -104,6 +104,19 @@ static bool refuse(const struct visit *v, enum fail_code code, const char *why, 
     return false;
 }
 
+/* Its roles allow it, but not so much of it. */
+static bool refuse_excess(const struct visit *v, const struct needs *n, const char *why)
+{
+    struct access_decision says = decision_of(v->in, v->who);
+
+    says.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
+    says.needs = n->items;
+    says.needs_n = n->count < AUDIT_LINE_OBJECTS ? n->count : AUDIT_LINE_OBJECTS;
+    door_decided(v->control, v->turn, v->in, &says);
+    turn_fail(v->turn, v->in, FAIL_CODE_REJECTED, "%s", why);
+    return false;
+}
+
 static void tell_verdict(const struct visit *v, const struct access_rule *needs, uint32_t n,
                          const struct authority_verdict *verdict)
 {
@@ -232,14 +245,15 @@ static bool may_change(enum authority_verb verb)
            verb != AUTHORITY_SUBSCRIBE;
 }
 
-/* Keys are read by the message that changes them. */
+/* Keys are read by the message that changes them. A key of the message bus counts when it is for managing that. */
 static bool needs_to_write(const struct needs *n, const struct incoming *in)
 {
+    bool bus = in->envelope->kind == WIRE_GET_BUS_KEY;
     uint32_t i = 0;
 
-    while (i < n->count && n->items[i].may < ACCESS_RIGHT_WRITE)
+    while (i < n->count && n->items[i].may < (bus ? ACCESS_RIGHT_RUN : ACCESS_RIGHT_WRITE))
         i++;
-    return i < n->count || authority_verb_of(in->envelope->kind) != AUTHORITY_KEYS;
+    return i < n->count || (!bus && authority_verb_of(in->envelope->kind) != AUTHORITY_KEYS);
 }
 
 static bool lacks_room(const struct visit *v)
@@ -272,7 +286,7 @@ static bool judge(const struct visit *v, struct needs *n, bool changes)
     const char *excess = quotas_excess(&v->control->context, v->turn, v->in, v->who, &n->mem);
 
     if (excess)
-        return refuse(v, FAIL_CODE_REJECTED, excess, /* bad_token= */ false);
+        return refuse_excess(v, n, excess);
     if (!changes || !needs_to_write(n, v->in))
         return true;
     if (lacks_room(v))
@@ -325,7 +339,8 @@ static bool end_exec(const struct visit *v)
 static bool admit(struct visit *v)
 {
     struct incoming *in = v->in;
-    bool changes = may_change(authority_verb_of(in->envelope->kind));
+    bool changes =
+        may_change(authority_verb_of(in->envelope->kind)) || in->envelope->kind == WIRE_GET_BUS_KEY;
     bool admin = authority_is_admin(v->who);
     struct needs n = {.control = v->control, .turn = v->turn, .who = v->who};
 

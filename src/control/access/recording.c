@@ -2,10 +2,13 @@
 
 #include "control/audit/audit.h"
 #include "trust/access_text.h"
+#include "trust/bearer.h"
 #include "wire/frame.h"
 #include "wire/gen/bridge.h"
+#include "wire/gen/heal.h"
 
 #define NAMED_MAX PUT_ROLES_ROLES_MAX_ITEMS /* objects that a request names beside its needs */
+#define NAMED_FEW 3 /* and one that puts no roles: a token's name, accessor and issuer */
 
 void recording_deinit(struct recording *r)
 {
@@ -112,7 +115,16 @@ static void begin(struct recording *r, const struct incoming *in,
                                     .from = place_of(r, says->from),
                                     .result = bytes_str(says->allowed ? "allowed" : "refused"),
                                     .why = says->why};
-    take_needs(r, says, in->envelope->kind == WIRE_PUT_ROLES ? NAMED_MAX : 1);
+    take_needs(r, says, in->envelope->kind == WIRE_PUT_ROLES ? NAMED_MAX : NAMED_FEW);
+}
+
+/* The holder of a key has chosen its name himself, so its id stands where a token has its accessor. */
+static void name_key(struct recording *r, const struct incoming *in,
+                     const struct access_decision *says)
+{
+    if (!says->accessor.len && !says->bad_token && in->who.kind != PRINCIPAL_KIND_LOCAL &&
+        !ulid_is_zero(&in->who.id))
+        r->entry.accessor = arena_bytes(&r->mem, bytes_str(ulid_text(&in->who.id).s));
 }
 
 /* Many objects take several lines. */
@@ -134,6 +146,7 @@ static void write_lines(struct recording *r, struct audit *a, struct turn *t)
 
 struct telling {
     struct recording *to;
+    bool by_host; /* the daemon itself asks, or the owner of its socket */
     struct buf detail;
 };
 
@@ -177,11 +190,54 @@ static void tell_roles(struct telling *x, const struct put_roles *request)
         name(x, "role", request->roles[i].name);
 }
 
-static void tell_token(struct telling *x, const struct token_row *token)
+/* The daemon makes the token of whoever signs in, but it is that person who has asked. */
+static void tell_sign_in(struct telling *x, const struct token_row *token, struct bytes accessor)
 {
+    struct audit_entry *entry = &x->to->entry;
+
+    name(x, "issuer", token->login);
+    entry->verb = bytes_str("login");
+    entry->who = token->name;
+    entry->accessor = accessor;
+    entry->right = entry->rule = (struct bytes){0};
+}
+
+static void tell_token(struct telling *x, const struct put_token *request)
+{
+    const struct token_row *token = &request->token;
+    struct bytes accessor = token->accessor,
+                 hash = bytes_of(request->hash.b, sizeof(request->hash.b));
+
+    if (!accessor.len && !request->change)
+        accessor = arena_bytes(&x->to->mem, bytes_str(bearer_uuid(hash).s));
     name(x, "token", token->name);
+    name(x, "token", accessor);
+    if (x->by_host && token->login.len && !request->change)
+        tell_sign_in(x, token, accessor);
     for (uint32_t i = 0; i < token->roles_n; i++)
         buf_printf(&x->detail, "%s" BYTES_FMT, i ? ", " : "roles ", BYTES_ARG(token->roles[i]));
+}
+
+static void tell_revocation(struct telling *x, const struct revoke_token *request)
+{
+    name(x, "token", request->token.len ? request->token : x->to->entry.who);
+    if (!request->token.len)
+        name(x, "token", x->to->entry.accessor);
+}
+
+static void tell_settings(struct telling *x, const struct put_audit_settings *request)
+{
+    x->to->entry.verb = bytes_str(request->on ? "audit_on" : "audit_off");
+    if (request->on)
+        audit_print_settings(&x->detail, request->size_bytes, request->age_ms, request->all);
+}
+
+static void tell_residency(struct telling *x, const struct put_residency *request)
+{
+    if (request->place)
+        buf_str(&x->detail, "the cluster's place");
+    else
+        buf_printf(&x->detail, "rules: %u", (unsigned)request->rules_n);
 }
 
 static void tell_login(struct telling *x, const struct put_login *request)
@@ -217,9 +273,9 @@ static bool tell(struct telling *x, enum wire_kind kind, const void *request)
     else if (kind == WIRE_DROP_ROLE)
         name(x, "role", ((const struct drop_role *)request)->name);
     else if (kind == WIRE_PUT_TOKEN)
-        tell_token(x, &((const struct put_token *)request)->token);
+        tell_token(x, request);
     else if (kind == WIRE_REVOKE_TOKEN)
-        name(x, "token", ((const struct revoke_token *)request)->token);
+        tell_revocation(x, request);
     else if (kind == WIRE_PUT_LOGIN)
         tell_login(x, request);
     else if (kind == WIRE_FORGET)
@@ -231,15 +287,20 @@ static bool tell(struct telling *x, enum wire_kind kind, const void *request)
     else if (kind == WIRE_TAKE_REALM)
         name(x, "realm", ((const struct take_realm *)request)->name);
     else if (kind == WIRE_PUT_AUDIT_SETTINGS)
-        x->to->entry.verb =
-            bytes_str(((const struct put_audit_settings *)request)->on ? "audit_on" : "audit_off");
+        tell_settings(x, request);
+    else if (kind == WIRE_PUT_RESIDENCY)
+        tell_residency(x, request);
+    else if (kind == WIRE_PUT_HEAL_FLOWS)
+        buf_str(&x->detail, ((const struct put_heal_flows *)request)->flows.on ? "on" : "off");
+    else if (kind == WIRE_GET_BUS) /* with a token it only asks where the servers are */
+        return ((const struct get_bus *)request)->service.len || !x->to->entry.accessor.len;
     return kind != WIRE_EXEC || tell_exec(x, request);
 }
 
 static bool describe(struct recording *r, const struct incoming *in)
 {
     const struct wire_kind_info *info = frame_kind(in->envelope->kind);
-    struct telling x = {.to = r};
+    struct telling x = {.to = r, .by_host = in->who.kind == PRINCIPAL_KIND_LOCAL};
     struct wire_error err;
     bool wanted = true;
 
@@ -270,6 +331,7 @@ static void take_refusal(struct audit *a, struct turn *t, const struct incoming 
     if (in->envelope->kind == WIRE_CHANGE || in->envelope->kind == WIRE_CHANGE_KEYS)
         (void)describe(&r, in);
     r.entry.command = (struct ulid){{0}}; /* there is no such command */
+    name_key(&r, in, says);
     write_lines(&r, a, t);
     recording_deinit(&r);
 }
@@ -284,6 +346,7 @@ void recording_take(struct recording *r, struct audit *a, struct turn *t, const 
     recording_finish(r, a, t);
     begin(r, in, says);
     r->open = describe(r, in);
+    name_key(r, in, says);
     r->route = in->route;
     r->correlation = in->envelope->correlation;
     r->effects_from = t->out->count;

@@ -80,14 +80,59 @@ struct audit_settings audit_settings_now(const struct state *state)
     return ret;
 }
 
-/* Every host's log says when it began and ended, and by whose word: where that was asked for, the request's line. */
+struct unit {
+    uint64_t worth;
+    const char *name;
+};
+
+/* In the first of the units that it is a whole number of; the last one is worth 1. */
+static void print_amount(struct buf *out, const char *what, uint64_t amount,
+                         const struct unit *unit)
+{
+    while (amount % unit->worth)
+        unit++;
+    if (amount)
+        buf_printf(out, "%s %llu%s, ", what, (unsigned long long)(amount / unit->worth),
+                   unit->name);
+}
+
+void audit_print_settings(struct buf *out, uint64_t size_bytes, uint64_t age_ms, bool all)
+{
+    static const struct unit sizes[] = {
+        {1u << 30, "GiB"}, {1u << 20, "MiB"}, {1u << 10, "KiB"}, {1, "B"}};
+    static const struct unit ages[] = {
+        {86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
+
+    print_amount(out, "size", size_bytes, sizes);
+    print_amount(out, "age", age_ms, ages);
+    buf_str(out, all ? "with --all" : "without --all");
+}
+
+static void write_settings(struct audit *a, struct turn *t, const struct audit_settings *now)
+{
+    struct buf detail = {0};
+
+    buf_append(&detail, now->changed_by.data, now->changed_by.len);
+    if (now->on) {
+        buf_str(&detail, ": ");
+        audit_print_settings(&detail, now->size_bytes, now->age_ms, now->all);
+    }
+    write_own(a, t, now->on ? "audit_on" : "audit_off",
+              (struct audit_entry){.detail = buf_bytes(&detail)});
+    buf_deinit(&detail);
+}
+
+/* Every host's log says when it began, ended or got other settings, and by whose word: where that was asked for,
+ * the request's line. */
 static void take_settings(struct audit *a, struct turn *t, const struct row *row)
 {
     struct audit_settings now = audit_settings_now(t->state);
+    bool keeps_otherwise = now.size_bytes != a->settings.size_bytes ||
+                           now.age_ms != a->settings.age_ms || now.all != a->settings.all;
 
-    if (now.on != a->settings.on && !ulid_equal(&row->origin, &a->self))
-        write_own(a, t, now.on ? "audit_on" : "audit_off",
-                  (struct audit_entry){.detail = now.changed_by});
+    if ((now.on != a->settings.on || (now.on && keeps_otherwise)) &&
+        !ulid_equal(&row->origin, &a->self))
+        write_settings(a, t, &now);
     a->settings = now;
     a->settings.changed_by = (struct bytes){0};
 }

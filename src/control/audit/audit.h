@@ -60,6 +60,9 @@ void audit_row(struct audit *a, struct turn *t, const struct row *row);
 /* The settings as the registry has them, with the defaults; their texts are in it. */
 struct audit_settings audit_settings_now(const struct state *state);
 
+/* As in "size 1GiB, age 90d, without --all". A size or an age of 0 is left out. */
+void audit_print_settings(struct buf *out, uint64_t size_bytes, uint64_t age_ms, bool all);
+
 /* Adds a line, whether the log is on or not. Time and host are filled in. */
 void audit_write(struct audit *a, struct turn *t, struct audit_entry entry);
 /* What is added up so far of what crosses bridges. */

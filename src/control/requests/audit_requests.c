@@ -46,12 +46,19 @@ static const char *why_not(const struct context *c, const struct audit_settings 
 
 static void confirm(const struct inquiry *q, const struct put_audit_settings *request)
 {
-    const char *text = request->on ? "the audit log is on: `kith audit` shows it"
-                                   : "the audit log is off; the lines that it has stay";
+    struct audit_settings now = audit_settings_now(q->turn->state);
     struct confirm_rows rows = {0};
-    struct buf out = {0};
+    struct buf text = {0}, out = {0};
 
-    done_encode(&out, &(struct done){.text = bytes_str(text)});
+    if (now.on) {
+        buf_str(&text, "the audit log is on (");
+        audit_print_settings(&text, now.size_bytes, now.age_ms, now.all);
+        buf_str(&text, "): `kith audit` shows it");
+    } else {
+        buf_str(&text, "the audit log is off; the lines that it has stay");
+    }
+    done_encode(&out, &(struct done){.text = buf_bytes(&text)});
+    buf_deinit(&text);
     if (request->ack.kind != ACK_KIND_HERE)
         confirm_unpushed(&rows, q->turn);
     confirm_answer(q->context, q->turn, q->in, &request->ack, &rows, WIRE_DONE, buf_bytes(&out));

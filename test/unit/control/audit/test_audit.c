@@ -1,6 +1,11 @@
 /* The world's shell keeps no files: lines stay on the registry's disk until a story says that they are filed. */
 #include "control/audit/audit.h"
+#include "control/bridges/bridge_links.h"
+#include "control/bridges/bridge_state.h"
+#include "control/bridges/gateways.h"
 #include "trust/audit_check.h"
+#include "wire/gen/heal.h"
+#include "wire/gen/holder.h"
 #include "world.h"
 
 #include <stdio.h>
@@ -190,7 +195,109 @@ static void a_line_says_who_did_what_by_which_rule(void **state)
                      1);
     assert_int_equal(lines(w, 0, "\"rule\":\"viewer: see on *\",\"result\":\"refused\""), 1);
     assert_int_equal(lines(w, 0, "\"who\":\"bob\""), 1);
-    assert_int_equal(lines(w, 0, "[\"token:bob\"]"), 1);
+    assert_int_equal(lines(w, 0, "[\"token:bob\",\"token:"), 1);
+}
+
+static void a_login_is_by_who_signs_in_and_names_the_token(void **state)
+{
+    struct world *w = *state;
+    struct bytes role = bytes_str("viewer");
+    struct put_token request = {
+        .token = {
+            .name = bytes_str("ann"), .login = bytes_str("company"), .roles = &role, .roles_n = 1}};
+
+    assert_int_equal(bearer_hash_text(&request.hash, bytes_str("secret-ann"), &world_cluster), 0);
+    struct bearer_uuid accessor = bearer_uuid(bytes_of(request.hash.b, sizeof(request.hash.b)));
+
+    assert_true(turn(w, true) && ask(w, 0, NULL, WIRE_PUT_TOKEN, &request));
+    assert_int_equal(lines(w, 0, "\"verb\":\"login\""), 1);
+    assert_int_equal(lines(w, 0, "\"issuer:company\""), 1);
+    assert_int_equal(
+        lines(w, 0, arena_printf(&mem, "\"who\":\"ann\",\"accessor\":\"%s\"", accessor.s)), 1);
+    assert_int_equal(lines(w, 0, arena_printf(&mem, "\"token:%s\"", accessor.s)), 1);
+    give_token(w, "ada", "admin");
+    request.hash.b[0] ^= 1;
+    assert_true(ask(w, 0, "secret-ada", WIRE_PUT_TOKEN, &request)); /* she cannot pass for ann */
+    assert_int_equal(lines(w, 0, "\"who\":\"ada\""), 1);
+    assert_true(ask(w, 0, "secret-ada", WIRE_REVOKE_TOKEN, &(struct revoke_token){0}));
+    assert_int_equal(lines(w, 0, "\"token:ada\""), 2);
+}
+
+static void lines_say_which_settings_were_made(void **state)
+{
+    struct world *w = *state;
+    struct put_audit_settings less = {
+        .on = true, .all = true, .size_bytes = 65536, .age_ms = 60000};
+
+    assert_true(turn(w, true) && ask(w, 0, NULL, WIRE_PUT_AUDIT_SETTINGS, &less));
+    world_pass(w, 10 * KITH_MS);
+    for (unsigned node = 0; node < 3; node++)
+        assert_int_equal(lines(w, node, "size 64KiB, age 1m, with --all"), 1);
+    (void)ask(w, 0, NULL, WIRE_PUT_HEAL_FLOWS, &(struct put_heal_flows){.only_on = true});
+    assert_int_equal(lines(w, 0, "\"detail\":\"off\""), 1);
+}
+
+static void the_bus_gets_a_line_when_it_is_to_be_managed(void **state)
+{
+    struct world *w = *state;
+    struct access_rule need = {ACCESS_RIGHT_WRITE,
+                               authority_one(OBJECT_KIND_TOPIC, bytes_str("mail"))};
+    struct get_bus_key request = {.needs = &need, .needs_n = 1};
+
+    give_token(w, "ada", "operator");
+    assert_true(turn(w, true));
+    (void)ask(w, 0, "secret-ada", WIRE_GET_BUS, &(struct get_bus){0});
+    (void)ask(w, 0, "secret-ada", WIRE_GET_BUS_KEY, &request);
+    assert_int_equal(lines(w, 0, "get_bus"), 0);
+    need = (struct access_rule){ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)};
+    (void)ask(w, 0, "secret-ada", WIRE_GET_BUS_KEY, &request);
+    (void)ask(w, 0, NULL, WIRE_GET_BUS, &(struct get_bus){0});
+    assert_int_equal(lines(w, 0, "\"get_bus_key\""), 1);
+    assert_int_equal(lines(w, 0, "\"get_bus\""), 1);
+}
+
+static void what_a_limit_refuses_is_named(void **state)
+{
+    struct world *w = *state;
+    struct access_rule rule = {ACCESS_RIGHT_WRITE, authority_all(OBJECT_KIND_KEY)};
+    struct role_row role = {
+        .name = bytes_str("few"), .rules = &rule, .rules_n = 1, .limits.keys = 1};
+
+    assert_true(ask(w, 0, NULL, WIRE_PUT_ROLES, &(struct put_roles){.roles = &role, .roles_n = 1}));
+    give_token(w, "ada", "few");
+    assert_true(turn(w, true) && set_key(w, "secret-ada", "a"));
+    assert_false(set_key(w, "secret-ada", "b"));
+    assert_int_equal(lines(w, 0, "\"key:b\""), 1);
+}
+
+static bool is_first_once_connected(struct world *w, unsigned node)
+{
+    struct context *c = &w->nodes[node].control->context;
+    struct turn t = world_begin(&w->nodes[node]);
+
+    bridge_state_say(c, &t, bytes_str("us"), &(struct bridge_link){.from = (char[]){"192.0.2.9"}},
+                     /* relays= */ false);
+    bool first = bridge_state_first(&t, c->catalog.members, bytes_str("us"), &c->self);
+
+    world_finish(&w->nodes[node], &t);
+    world_pass(w, KITH_SEC);
+    return first;
+}
+
+/* The first gateway sends topics and tells what is held back. The other side may connect with any member. */
+static void a_gateway_that_is_no_carrier_is_first_until_one_is_connected(void **state)
+{
+    struct world *w = *state;
+    unsigned by_rank[GATEWAYS_CARRIERS + 1] = {0};
+
+    for (unsigned node = 0; node < 3; node++) {
+        const struct context *c = &w->nodes[node].control->context;
+
+        by_rank[gateways_rank(c->catalog.members, bytes_str("us"), &c->self)] = node;
+    }
+    assert_true(is_first_once_connected(w, by_rank[GATEWAYS_CARRIERS]));
+    assert_true(is_first_once_connected(w, by_rank[1]));
+    assert_false(is_first_once_connected(w, by_rank[GATEWAYS_CARRIERS]));
 }
 
 static void no_line_has_a_value_or_a_token(void **state)
@@ -370,6 +477,11 @@ int main(void)
         STORY(while_it_is_off_nothing_is_written),
         STORY(older_members_have_to_be_upgraded_first),
         STORY(a_line_says_who_did_what_by_which_rule),
+        STORY(a_login_is_by_who_signs_in_and_names_the_token),
+        STORY(lines_say_which_settings_were_made),
+        STORY(the_bus_gets_a_line_when_it_is_to_be_managed),
+        STORY(what_a_limit_refuses_is_named),
+        STORY(a_gateway_that_is_no_carrier_is_first_until_one_is_connected),
         STORY(no_line_has_a_value_or_a_token),
         STORY(a_change_and_its_line_are_one_write),
         STORY(every_object_of_a_large_change_is_named),
