@@ -38,7 +38,7 @@ struct content *content_take_whole(const struct row *row);
 struct content *content_find(struct contents *shared, struct bytes record);
 struct content *content_reference(struct content *c); /* one more */
 void content_release(struct content *c);              /* one less; NULL is nothing */
-uint32_t content_references(const struct content *c); /* for tests */
+uint32_t content_references(const struct content *c);
 /* Memory for what a reader notes of this one content, for as long as it refers to it: from where the content's own
  * comes. Of the same size when it is given back. */
 void *content_note(const struct content *c, size_t size);

@@ -7,6 +7,8 @@
 #include <sodium.h>
 #include <string.h>
 
+#define TWINS_SWEPT 16u /* in each step, beside twice as many as the last one added */
+
 /* What a member row says of its node's signatures. */
 struct signer {
     struct key32 key;
@@ -19,7 +21,11 @@ struct owners {
     struct signature_memo *memo; /* its own, or that of the shared contents */
     struct content *member; /* a reference to the member row that was asked for last, or NULL */
     struct signer signer;   /* what it says */
-    struct arena mem;       /* of one row that is checked, or of one signature */
+    /* References to records as they were before they were signed. Others took them when they were written, and count on
+     * a row that they let go of to stay readable for the rest of the step, as it does when the state holds it. */
+    struct content **twins;
+    size_t twins_n, twins_room, twins_at, twins_new;
+    struct arena mem; /* of one row that is checked, or of one signature */
 };
 
 void owners_free(struct state *s)
@@ -30,6 +36,9 @@ void owners_free(struct state *s)
     if (!s->config.shared)
         mem_free(s->owners->memo);
     content_release(s->owners->member);
+    while (s->owners->twins_n)
+        content_release(s->owners->twins[--s->owners->twins_n]);
+    mem_free(s->owners->twins);
     arena_deinit(&s->owners->mem);
     mem_free(s->owners);
 }
@@ -230,6 +239,30 @@ void owners_accepted(struct state *s, const struct row *row, struct content *old
 
 /* ---- signing ---- */
 
+static void keep_twin(struct owners *o, struct content *c)
+{
+    if (o->twins_n == o->twins_room) {
+        o->twins_room = 2 * o->twins_room + TWINS_SWEPT;
+        o->twins = mem_grow(o->twins, o->twins_room, sizeof(struct content *));
+    }
+    o->twins[o->twins_n++] = content_reference(c);
+    o->twins_new++;
+}
+
+void owners_sweep(struct state *s)
+{
+    struct owners *o = s->owners;
+
+    for (size_t left = TWINS_SWEPT + 2 * o->twins_new; left > 0 && o->twins_n > 0; left--) {
+        o->twins_at = (o->twins_at + 1) % o->twins_n;
+        if (content_references(o->twins[o->twins_at]) > 1)
+            continue;
+        content_release(o->twins[o->twins_at]);
+        o->twins[o->twins_at] = o->twins[--o->twins_n];
+    }
+    o->twins_new = 0;
+}
+
 static void sign_together(struct state *s, struct content *const *contents, size_t n)
 {
     struct bytes records[SIGNATURE_RECORDS_MAX];
@@ -243,6 +276,7 @@ static void sign_together(struct state *s, struct content *const *contents, size
         content_read(contents[i], &row);
         row_move(&row, records[i]);
         row.hash = hash64(row.record);
+        keep_twin(s->owners, contents[i]);
         state_exchange(s, &row, contents[i]);
     }
 }

@@ -43,6 +43,8 @@ void state_clock(struct state *s, kith_time wall_us, kith_time now_us)
     s->wall_us = wall_us;
     s->now_us = now_us;
     table_bury(&s->table);
+    if (s->owners)
+        owners_sweep(s);
     arena_reset(s->views);
     s->refused = NULL;
 }

@@ -75,6 +75,8 @@ void state_write_again(struct state *s, const struct row *row);
 /* ---- owners.c; but for the first, only where there are s->owners ---- */
 
 void owners_free(struct state *s);
+/* Between steps: frees some of the unsigned records that nobody holds any more. */
+void owners_sweep(struct state *s);
 /* A row of an own table that would win. `is_held`: another version is. 0, STATE_FORGED or STATE_UNPROVEN. */
 int owners_judge(struct state *s, const struct row *row, bool is_held, bool believed);
 /* It took the place of `old`, or of nothing. */
