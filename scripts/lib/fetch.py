@@ -28,6 +28,11 @@ def fetched(packages, program):
     return path
 
 
+def for_services(program, folder):
+    """A copy in a cluster's folder: a service is no root, and may not be let into the checkout."""
+    return shutil.copy(os.path.realpath(program), os.path.join(folder, os.path.basename(program)))
+
+
 def from_conda(package, version, program=None):
     """The path of a program that Debian has not, below build/conda, where conda-forge's package is put once; Skipped without micromamba."""
     folder = os.path.join(ROOT, "build", "conda", package)

@@ -7,7 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
-from fetch import fetched  # noqa: E402
+from fetch import fetched, for_services  # noqa: E402
 from nats import Nats, Refused  # noqa: E402
 
 # As Kith would write it, ten seconds later.
@@ -153,7 +153,7 @@ def main():
     with Cluster(1, net="127.0.225") as cluster:
         peer = cluster.start().peers[0]
         cluster.wait_alive(60)
-        peer.kith("apply", write(cluster, "services.yaml", SERVICES % server), "--wait", timeout=90)
+        peer.kith("apply", write(cluster, "services.yaml", SERVICES % for_services(server, cluster.folder)), "--wait", timeout=90)
         put_role(cluster, RULES)
         cluster.token = peer.kith("token", "create", "ada", "--role", "shop").strip()
         os.mkdir(os.path.join(cluster.folder, "ada"))

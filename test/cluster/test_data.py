@@ -4,7 +4,6 @@
 KITH_MIB says how much it has when it moves (scripts/soak data: 1 GiB).
 """
 import os
-import shutil
 import socket
 import sys
 import threading
@@ -12,7 +11,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
-from fetch import fetched  # noqa: E402
+from fetch import fetched, for_services  # noqa: E402
 
 MIB = int(os.environ.get("KITH_MIB", "100"))
 FILE = """service: db
@@ -188,7 +187,7 @@ def a_cache_elsewhere(lab):
 def main():
     redis = fetched(["redis-server", "redis-tools"], "usr/bin/redis-server")
     with Cluster(3, net="127.0.31") as lab:
-        lab.redis = shutil.copy(os.path.realpath(redis), os.path.join(lab.folder, "redis-server"))  # a service is no root
+        lab.redis = for_services(redis, lab.folder)
         lab.start().wait_alive(30)
         return story(*on(lab, killed_and_back, drained, a_cache_elsewhere))
 

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
-from fetch import fetched  # noqa: E402
+from fetch import fetched, for_services  # noqa: E402
 from nats import Nats, Refused  # noqa: E402
 
 NET = "127.2.71"
@@ -82,7 +82,8 @@ def it_starts_by_itself(cluster):
     except Failed as e:
         expect("not yet", "it starts once the hosts" in str(e), True)
     wait("the service", lambda: any(s["name"] == "kith-nats" for s in peer.ask("services")), 60)
-    text = peer.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % fetched(["nats-server"], "usr/sbin/nats-server"))
+    server = for_services(fetched(["nats-server"], "usr/sbin/nats-server"), cluster.folder)
+    text = peer.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % server)
     apply(cluster, text, "--wait", "--timeout", "60s")
     expect("hosts", len({i["node"] for i in peer.ask("instances", "kith-nats")}), 3)
     servers, seed, authority = bus(cluster)
