@@ -5,6 +5,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, Skipped, expect, on, story, wait  # noqa: E402
+from fetch import for_services  # noqa: E402
 
 SERVICES = """
 service: c
@@ -85,8 +86,8 @@ def main():
         peer = cluster.peers[0]
         path = os.path.join(cluster.folder, "hot.yaml")
         with open(path, "w", encoding="utf-8") as file:
-            file.write(SERVICES % (cluster.program("test/hot-program"),
-                                   os.path.join(os.path.dirname(os.path.abspath(__file__)), "hot_program.py")))
+            programs = cluster.program("test/hot-program"), os.path.join(os.path.dirname(os.path.abspath(__file__)), "hot_program.py")
+            file.write(SERVICES % tuple(for_services(program, cluster.folder) for program in programs))
         peer.kith("apply", path)
         peer.kith("stop", "py")
         cluster.wait_healthy(60, peer=peer, services=["c"])
