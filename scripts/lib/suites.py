@@ -29,7 +29,7 @@ FUZZ_SECONDS_EACH = 8
 SANITIZED_SEEDS, SEEDS = 6, 40  # of scripts/sweep: the first 6 with sanitizers, the rest of 40 in the release build
 JOB_SEEDS = 20
 LEASE_SEEDS = 30
-CLUSTERS = 4  # of real processes at once: they mostly wait, each on addresses of its own
+CLUSTERS = 3  # of real processes at once: they mostly wait, each on addresses of its own
 TALLY = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$")
 CMOCKA = re.compile(r"^\[  (PASSED|FAILED|SKIPPED) +\] (\d+) test", re.M)
 
