@@ -114,7 +114,7 @@ int bus_for_nobody(struct bus_link *b, struct bytes subject); /* says so */
 
 /* The value of the key that is there while the bus grows (bus_growing.h); else, and for who may not read it, empty. */
 struct bytes bus_growth(struct bus_link *b);
-/* True: it grows, and it has been said that `name` cannot be used for now. */
+/* True: it grows, and it has been said that `name` cannot be used until that is over. */
 bool bus_growing_told(struct bus_link *b, struct bytes name);
 
 /* Makes the streams that dead letters and delays need, and has the service `kith-bus` move them. */
