@@ -21,6 +21,7 @@
 #include "control/keys/key_store.h"
 #include "control/placement/balance.h"
 #include "control/placement/place.h"
+#include "control/placement/regroup.h"
 #include "control/requests/backup.h"
 #include "control/requests/check_now.h"
 #include "control/requests/exec.h"
@@ -35,6 +36,7 @@ struct control {
     struct door door;
     struct place place; /* where things go */
     struct balance balance;
+    struct regroup regroup;
     struct locals locals;     /* what runs here */
     struct arrivals arrivals; /* slots that move here with their data */
     struct endpoint_set endpoints;

@@ -45,6 +45,7 @@ static bool decide(struct control *c, struct turn *t)
         x->deadline_us = control_watch_lost(c, t);
         due(x, place_settle(&c->place, x, t));
         due(x, balance_settle(&c->place, &c->balance, x, t));
+        due(x, regroup_settle(&c->place, &c->regroup, x, t));
         due(x, bus_holders_settle(&c->door.bus, x, t));
         if (all || late || x->dirty)
             host_settle(&c->place, &c->locals, x, t, all || x->dirty);

@@ -22,6 +22,7 @@ kith_spec = static_library(
         'issuer_file.c',
         'job_keys.c',
         'mesh_keys.c',
+        'place_keys.c',
         'scenario.c',
         'messages_keys.c', 'scale_keys.c', 'schema.c',
         'service_check.c',

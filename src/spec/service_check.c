@@ -10,6 +10,7 @@
 #include "spec/job_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
+#include "spec/place_keys.h"
 #include "spec/scale_keys.h"
 #include "spec/secret_keys.h"
 #include "spec/service_file.h"
@@ -314,6 +315,7 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     settle_data(spec, document, run);
     job_check(c, spec, document);
     mesh_check(c, spec, document);
+    place_keys_check(c, spec, document);
     scale_check(c, spec, document);
     abroad_check(c, spec, document);
     functions_check(c, spec, document);

@@ -10,6 +10,7 @@
 #include "spec/job_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
+#include "spec/place_keys.h"
 #include "spec/scale_keys.h"
 #include "spec/secret_keys.h"
 #include "spec/service_file.h"
@@ -241,25 +242,6 @@ static const struct schema_key resources_keys[] = {
 };
 static const struct schema resources_schema = {"resources", "resources.", TABLE(resources_keys)};
 
-static const struct schema_choice strategies[] = {{"spread", STRATEGY_SPREAD, false},
-                                                  {"pack", STRATEGY_PACK, false},
-                                                  {"cheap", STRATEGY_CHEAP, false},
-                                                  {"adaptive", STRATEGY_ADAPTIVE, false},
-                                                  {NULL, 0, false}};
-
-static const struct schema_key place_keys[] = {
-    {"strategy", "strategy: spread, pack, cheap or adaptive", SCHEMA_CHOICE,
-     FIELD(service_spec, strategy), .choices = strategies},
-    {"require", "require: {disk: ssd}", SCHEMA_PAIRS, LIST(service_spec, require),
-     .max_items = SERVICE_SPEC_REQUIRE_MAX_ITEMS},
-    {"prefer", "prefer: {zone: eu}", SCHEMA_PAIRS, LIST(service_spec, prefer),
-     .max_items = SERVICE_SPEC_PREFER_MAX_ITEMS},
-    {"over", "over: zone", SCHEMA_TEXT, FIELD(service_spec, over), .min = 1,
-     .max = SERVICE_SPEC_OVER_MAX},
-    {"apart", "apart: true", SCHEMA_BOOL, FIELD(service_spec, apart)},
-};
-static const struct schema place_schema = {"place", "place.", TABLE(place_keys)};
-
 static const struct schema_key hook_keys[] = {
     {"exec", "exec: [prog, arg]", SCHEMA_TEXTS, .required = true, LIST(hook_spec, argv),
      .max_items = HOOK_SPEC_ARGV_MAX_ITEMS, .max = HOOK_SPEC_ARGV_MAX},
@@ -339,7 +321,7 @@ static const struct schema_key service_keys[] = {
     {"liveness", "liveness: {http: /alive}", SCHEMA_CUSTOM, .read = check_keys_read_liveness},
     {"readiness", "check: {http: /ready}", SCHEMA_CUSTOM, .read = check_keys_refuse_readiness},
     {"resources", "resources: {cpu: 0.5, memory: 64MiB}", SCHEMA_MAP, .sub = &resources_schema},
-    {"place", "place: {strategy: spread}", SCHEMA_MAP, .sub = &place_schema},
+    {"place", "place: {strategy: spread}", SCHEMA_MAP, .sub = &place_keys_schema},
     {"partition", "partition: available, quorum or owner", SCHEMA_CHOICE,
      FIELD(service_spec, partition), .choices = partitions},
     {"restart", "restart: {backoff: [2s, 4s], max: 3, per: 10m}", SCHEMA_MAP,

@@ -6,6 +6,7 @@
 #include "spec/function_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
+#include "spec/place_keys.h"
 #include "spec/scale_keys.h"
 #include "spec/secret_keys.h"
 #include "spec/service_keys.h"
@@ -252,34 +253,6 @@ static void write_resources(struct buf *out, const struct service_spec *s)
     buf_deinit(&limits);
 }
 
-static void write_tags(struct buf *out, const struct pair *tags, uint32_t n)
-{
-    for (uint32_t i = 0; i < n; i++) {
-        buf_str(out, i ? ", " : "{");
-        yaml_write(out, tags[i].key);
-        buf_str(out, ": ");
-        yaml_write(out, tags[i].value);
-    }
-    buf_byte(out, '}');
-}
-
-static void write_place(struct buf *out, const struct service_spec *s)
-{
-    struct line l = {out, "place", false};
-
-    if (s->strategy != STRATEGY_SPREAD)
-        buf_str(item(&l, "strategy"), strategy_name(s->strategy));
-    if (s->require_n)
-        write_tags(item(&l, "require"), s->require, s->require_n);
-    if (s->prefer_n)
-        write_tags(item(&l, "prefer"), s->prefer, s->prefer_n);
-    if (s->over.len)
-        yaml_write(item(&l, "over"), s->over);
-    if (s->apart)
-        buf_str(item(&l, "apart"), "true");
-    end(&l);
-}
-
 static void write_restart(struct buf *out, const struct restart_policy *r)
 {
     const struct restart_policy *d = &service_defaults.restart;
@@ -458,7 +431,7 @@ void service_write(struct buf *out, const struct service_spec *s)
     write_check(out, "check", &s->check, service_defaults.check);
     write_check(out, "liveness", s->liveness, service_defaults.check);
     write_resources(out, s);
-    write_place(out, s);
+    place_keys_write(out, s);
     write_restart(out, &s->restart);
     write_stop(out, &s->stop);
     write_exits(out, s);

@@ -64,6 +64,7 @@ struct members;
 #define FEATURE_REALMS   3 /* table realm */
 #define FEATURE_BATCHES  3 /* tables batch and decision, the commands rename and collect */
 #define FEATURE_CROSSING 3 /* topic_message.abroad */
+#define FEATURE_AFFINITY 3 /* place.with, not_with, near and not_near */
 #define FEATURE_MESH     2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {

@@ -25,7 +25,7 @@
 
 struct lost;
 
-/* A service is called so, or needs one of this name. */
+/* A service is called so, needs one of this name, or has a rule about it (affinity.h). */
 struct mention {
     TREE_ENTRY(mention) by_name;
     struct bytes name; /* in a row that the service holds */
@@ -43,8 +43,8 @@ struct service {
     struct service_row row; /* in contents; its spec is the version that is to run (versions.h) */
     struct service_count count;  /* of its count row */
     struct service_count stated; /* by its specification */
-    struct mention *mentions;    /* its name, then its needs */
-    uint32_t mentions_n;
+    struct mention *mentions;    /* its name, its needs, and behind these `rules_n` more */
+    uint16_t mentions_n, rules_n;
     /* Of its instances, by their rows alone: those that are well, or were until they ended; and those that run, but for
      * one in each slot. So what asks for more than there are of them need not look at thousands. */
     uint32_t proven, spare;
@@ -97,7 +97,7 @@ struct catalog {
     struct sorted_list touched; /* services, by id */
     struct sorted_list names;   /* the contents of their rows, by name; see NAMES_FOREACH */
     struct sorted_list renamed; /* those of them whose service has had several */
-    struct mention_tree mentions;
+    struct mention_tree mentions, rules;
     struct sorted_list instances; /* of all hosts, by the hash of their keys */
     struct here_tree here;        /* placements on this host, and of slots that move to it */
     struct leases leases;

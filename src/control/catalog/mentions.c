@@ -4,37 +4,47 @@
 #include "control/catalog/names.h"
 #include "graph/graph_query.h"
 
-static void mention_add(struct service *s, struct bytes name)
+/* Returns how many there are then. */
+static uint16_t mention_add(struct mention *list, uint16_t count, struct service *s,
+                            struct bytes name)
 {
-    for (uint32_t k = 0; k < s->mentions_n; k++) {
-        if (bytes_equal(s->mentions[k].name, name))
-            return;
+    for (uint32_t k = 0; k < count; k++) {
+        if (bytes_equal(list[k].name, name))
+            return count;
     }
-    s->mentions[s->mentions_n++] = (struct mention){.name = name, .service = s};
+    list[count] = (struct mention){.name = name, .service = s};
+    return count + 1;
 }
 
 void mentions_set(struct service *s, const struct service_spec *spec)
 {
-    uint32_t needs_n = spec ? spec->needs_n : 0;
+    uint32_t needs_n = spec ? spec->needs_n : 0, rules_n = spec ? spec->affinity_n : 0;
 
     mem_free(s->mentions);
-    s->mentions = mem_alloc((1 + (size_t)needs_n) * sizeof(*s->mentions));
-    mention_add(s, s->row.name);
+    s->mentions = mem_alloc((1 + (size_t)needs_n + rules_n) * sizeof(*s->mentions));
+    s->mentions_n = mention_add(s->mentions, 0, s, s->row.name);
     for (uint32_t k = 0; k < needs_n; k++)
-        mention_add(s, spec->needs[k]);
+        s->mentions_n = mention_add(s->mentions, s->mentions_n, s, spec->needs[k]);
+    for (uint32_t k = 0; k < rules_n; k++)
+        s->rules_n =
+            mention_add(&s->mentions[s->mentions_n], s->rules_n, s, spec->affinity[k].service);
 }
 
 void mentions_put(struct catalog *c, struct service *s)
 {
     for (uint32_t k = 0; k < s->mentions_n; k++)
         TREE_INSERT(mention_tree, &c->mentions, &s->mentions[k]);
+    for (uint32_t k = 0; k < s->rules_n; k++)
+        TREE_INSERT(mention_tree, &c->rules, &s->mentions[s->mentions_n + k]);
 }
 
 void mentions_clear(struct catalog *c, struct service *s)
 {
     for (uint32_t k = 0; k < s->mentions_n; k++)
         TREE_REMOVE(mention_tree, &c->mentions, &s->mentions[k]);
-    s->mentions_n = 0;
+    for (uint32_t k = 0; k < s->rules_n; k++)
+        TREE_REMOVE(mention_tree, &c->rules, &s->mentions[s->mentions_n + k]);
+    s->mentions_n = s->rules_n = 0;
 }
 
 /* A node stays while an edge leads to it: the rows of its service may come after its name, in any order. */
@@ -75,19 +85,39 @@ void mentions_edges(struct catalog *c, const struct service *s)
     arena_deinit(&mem);
 }
 
-const struct mention *mentions_first(const struct catalog *c, struct bytes name)
+static const struct mention *first_in(const struct mention_tree *tree, struct bytes name)
 {
     struct service before_all = {0}; /* a key: of no id */
     struct mention first = {.name = name, .service = &before_all};
     const struct mention *m =
-        TREE_FROM(mention_tree, (struct mention_tree *)(uintptr_t)&c->mentions, &first);
+        TREE_FROM(mention_tree, (struct mention_tree *)(uintptr_t)tree, &first);
 
     return m && bytes_equal(m->name, name) ? m : NULL;
 }
 
+const struct mention *mentions_first(const struct catalog *c, struct bytes name)
+{
+    return first_in(&c->mentions, name);
+}
+
+const struct mention *mentions_first_rule(const struct catalog *c, struct bytes name)
+{
+    return first_in(&c->rules, name);
+}
+
+const struct mention *mentions_all_rules(const struct catalog *c)
+{
+    return TREE_FIRST(mention_tree, (struct mention_tree *)(uintptr_t)&c->rules);
+}
+
+const struct mention *mentions_after(const struct mention *m)
+{
+    return TREE_NEXT(mention_tree, NULL, (struct mention *)(uintptr_t)m);
+}
+
 const struct mention *mentions_next(const struct mention *m)
 {
-    const struct mention *next = TREE_NEXT(mention_tree, NULL, (struct mention *)(uintptr_t)m);
+    const struct mention *next = mentions_after(m);
 
     return next && bytes_equal(next->name, m->name) ? next : NULL;
 }

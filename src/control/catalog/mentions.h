@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_MENTIONS_H
 #define KITH_CONTROL_MENTIONS_H
-/* Which services speak of a name: the one that is called so, and those that need it. */
+/* Which services speak of a name: the one that is called so, and those that need it. Apart from these,
+ * those with a rule about it (affinity.h). */
 #include "control/catalog/catalog.h"
 
-/* Its name and needs, which are views into its rows: they are taken out before these change. */
+/* Its name, needs and rules, which are views into its rows: they are taken out before these change. */
 void mentions_set(struct service *s, const struct service_spec *spec);
 void mentions_put(struct catalog *c, struct service *s);
 void mentions_clear(struct catalog *c, struct service *s);
@@ -14,6 +15,11 @@ void mentions_edges(struct catalog *c, const struct service *s);
 /* Those of one name, in order of service; NULL at the end. */
 const struct mention *mentions_first(const struct catalog *c, struct bytes name);
 const struct mention *mentions_next(const struct mention *m);
+
+/* The same of rules; and the rules about all names, in order of those. */
+const struct mention *mentions_first_rule(const struct catalog *c, struct bytes name);
+const struct mention *mentions_all_rules(const struct catalog *c);
+const struct mention *mentions_after(const struct mention *m);
 
 /* It needs others, or others need it. */
 bool mentions_relate(const struct catalog *c, const struct service *s);

@@ -24,6 +24,12 @@ static bool reference_at(const struct service_spec *spec, uint32_t at, struct re
         }
         at -= lists[k].count;
     }
+    if (at < spec->affinity_n) {
+        *ret = (struct reference){.key = affinity_kind_name(spec->affinity[at].kind),
+                                  .name = spec->affinity[at].service};
+        return true;
+    }
+    at -= spec->affinity_n;
     if (at < mesh->traffic_n) /* a tag of its own instances, or another service */
         *ret = (struct reference){"traffic", mesh->traffic[at].tag, /* optional= */ true};
     return at < mesh->traffic_n;

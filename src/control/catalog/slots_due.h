@@ -11,6 +11,7 @@
 
 struct slots_due {
     kith_time looked_us; /* when those that wait were last looked at; 0: they are to be at once */
+    kith_time awaits_us; /* since when it waits for a neighbour to be placed */
     uint32_t n;          /* slots */
     bool all;            /* something changed that matters to every slot */
     bool beyond;         /* a placement changed of a slot that is none of these */

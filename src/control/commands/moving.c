@@ -153,8 +153,8 @@ static void move_whole(struct draft *r, struct mover *m)
     } else if (!place_target(&c->place, &c->context, r->turn, m->service, &m->slot, wanted,
                              &row.to)) {
         (void)refuse(r, m->service->row.name,
-                     wanted ? "that host does not live, or has no room for it"
-                            : "no other host has room for it");
+                     wanted ? "that host does not live, or cannot take it: `kith why-not` says why"
+                            : "no other host can take it: `kith why-not` says why");
         return;
     }
     say_where(r, m, &row.to);

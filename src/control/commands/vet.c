@@ -7,6 +7,7 @@
 #include "control/catalog/mentions.h"
 #include "control/catalog/schedule.h"
 #include "control/catalog/tags.h"
+#include "control/commands/vet_affinity.h"
 #include "control/commands/vet_mesh.h"
 #include "graph/cycles.h"
 #include "graph/graph_query.h"
@@ -385,6 +386,8 @@ const char *vet_unknown_at(const struct service_spec *spec, uint32_t feature)
         {spec_uses(spec, "token"), FEATURE_ROLES, "do not know ${token}"},
         {spec->startup || spec->liveness || spec->on_loss_n, FEATURE_HEALTH,
          "do not know startup, liveness, and policies in needs"},
+        {spec->affinity_n, FEATURE_AFFINITY,
+         "do not know place.with, place.not_with, place.near and place.not_near"},
         {spec->priority, FEATURE_PRIORITY, "do not know priority"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
          "do not know the strategies cheap and adaptive"},
@@ -433,7 +436,7 @@ bool vet_apply(const struct catalog *c, const struct apply *request, const struc
             return false;
         }
     }
-    return vet_cycles(c, request, ids, err);
+    return vet_affinity(c, request, err) && vet_cycles(c, request, ids, err);
 }
 
 bool vet_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name)

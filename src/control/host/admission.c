@@ -1,5 +1,6 @@
 #include "control/host/admission.h"
 
+#include "control/catalog/affinity.h"
 #include "control/common/context.h"
 #include "control/placement/devices.h"
 
@@ -55,6 +56,34 @@ bool admission_devices(const struct locals *locals, const struct context *c, str
               BYTES_ARG(buf_bytes(&amount)));
     buf_deinit(&amount);
     return false;
+}
+
+/* The rules are those of now, though its process may be of an earlier version. */
+static const struct service_spec *present_spec(const struct catalog *c, const struct local *i)
+{
+    const struct service *s = catalog_get(c, &i->service);
+
+    return s && service_has_spec(s) ? service_spec(c, s) : i->spec;
+}
+
+bool admission_neighbours(const struct locals *locals, const struct context *c, struct local *i)
+{
+    struct local *other;
+
+    if (!affinity_is_used(&c->catalog))
+        return true;
+    const struct service_spec *spec = present_spec(&c->catalog, i);
+
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        if (!admission_counts(other, i) ||
+            !affinity_clash(&c->catalog, spec, present_spec(&c->catalog, other)))
+            continue;
+        local_say(i, BYTES_FMT " is here, and place.not_with keeps the two apart",
+                  BYTES_ARG(other->spec->name));
+        return false;
+    }
+    return true;
 }
 
 bool admission_admit(const struct locals *locals, const struct context *c, struct local *i)

@@ -143,7 +143,8 @@ static void take_up(struct locals *locals, struct context *c, struct turn *t,
     (void)local_take_spec(c, t, i);
     if (c->leaving)
         local_say(i, "this host leaves");
-    if (c->leaving || (!admission_admit(locals, c, i) && !displacing_begin(locals, c, t, i))) {
+    if (c->leaving || !admission_neighbours(locals, c, i) ||
+        (!admission_admit(locals, c, i) && !displacing_begin(locals, c, t, i))) {
         i->given_up = c->leaving;
         lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
         return;
@@ -247,7 +248,7 @@ static void run_idle(struct place *place, struct locals *locals, struct context 
             return;
         restart_forget(&i->history);
         i->retry_us = t->now_us;
-        if (!admission_admit(locals, c, i)) {
+        if (!admission_neighbours(locals, c, i) || !admission_admit(locals, c, i)) {
             lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
             return;
         }

@@ -99,8 +99,8 @@ static void look_at(struct context *c, struct tally *tally, struct service *s, i
             uint32_t worth = gain(from, to);
 
             if (worth <= best->gain || !tally_fits(to, spec) || tally_crowds(to, spec) ||
-                (alone && to->of_service > 0) || drains_has(&c->drains, &to->node) ||
-                rests_has(&c->resting, &to->node, now_ms))
+                to->liked < from->liked || (alone && to->of_service > 0) ||
+                drains_has(&c->drains, &to->node) || rests_has(&c->resting, &to->node, now_ms))
                 continue;
             *best = (struct step){
                 .service = s, .slot = p->slot, .is = p, .to = to->node, .gain = worth};

@@ -94,6 +94,8 @@ static enum choice judge(const struct rules *r, const struct tally_host *h)
         return CHOICE_DATA;
     if (h->barred)
         return CHOICE_TAGS;
+    if (h->objection.other.len)
+        return CHOICE_NEIGHBOURS;
     if (!tally_fits(h, r->spec))
         return CHOICE_ROOM;
     if (has_another(r, h))

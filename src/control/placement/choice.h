@@ -13,10 +13,11 @@ enum choice {
     CHOICE_FITS,
     CHOICE_OTHERS_SLOT, /* there is one slot for each host, and this is another one's */
     CHOICE_DRAINED,
-    CHOICE_DATA, /* the slot is bound to the host that has its data */
-    CHOICE_TAGS, /* it lacks some that the service requires */
-    CHOICE_ROOM, /* it has too little left */
-    CHOICE_PORT, /* another of the service is there, and no host takes two */
+    CHOICE_DATA,       /* the slot is bound to the host that has its data */
+    CHOICE_TAGS,       /* it lacks some that the service requires */
+    CHOICE_NEIGHBOURS, /* see its `objection` */
+    CHOICE_ROOM,       /* it has too little left */
+    CHOICE_PORT,       /* another of the service is there, and no host takes two */
     CHOICE_HAS_ONE,
     CHOICE_STILL,   /* its disk takes no writes, and a start is on disk first */
     CHOICE_AVOIDED, /* it refused the slot, or failed with it, a while ago */

@@ -103,7 +103,7 @@ static size_t host_number(const struct tally *tally, const struct ulid *node)
 
 /* All with a lower priority, by host. */
 static struct placed *list_lower(const struct catalog *c, const struct tally *tally,
-                                 uint32_t priority, uint32_t *ret_n)
+                                 uint32_t priority, uint32_t *ret_n, struct arena *mem)
 {
     struct placed *all;
     struct service *s;
@@ -115,7 +115,7 @@ static struct placed *list_lower(const struct catalog *c, const struct tally *ta
         if (service_active(c, s) && !s->job && service_spec(c, s)->priority < priority)
             TREE_FOREACH_FROM(p, placement_tree, service_placements(s)) n++;
     }
-    all = arena_array(tally->mem, n, sizeof(*all));
+    all = arena_array(mem, n, sizeof(*all));
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
     {
@@ -199,8 +199,9 @@ const struct tally_host *displace_best(struct place *place, const struct context
 
     if (!spec->priority || is_busy(&c->catalog, v->service))
         return NULL;
-    struct placed *all = list_lower(&c->catalog, tally, spec->priority, &n);
-    struct displaceable *here = arena_array(tally->mem, n, sizeof(*here));
+    struct arena mem = {0}; /* not the tally's, which is kept for as long as the slot waits */
+    struct placed *all = list_lower(&c->catalog, tally, spec->priority, &n, &mem);
+    struct displaceable *here = arena_array(&mem, n, sizeof(*here));
 
     for (uint32_t k = 0; k < n;) {
         const struct tally_host *h = &tally->hosts[all[k].host];
@@ -218,5 +219,6 @@ const struct tally_host *displace_best(struct place *place, const struct context
         least = cost;
         *ret_n = chosen;
     }
+    arena_deinit(&mem);
     return best;
 }

@@ -21,7 +21,10 @@
     200 /* slots: of a service with more those that wait are not looked at with each change, */
 #define LOOK_SLOT                                                                                  \
     (100 * KITH_US) /* but after so long for each, a hundred times of what that takes, */
-#define LOOK_MOST (1 * KITH_SEC) /* at most */
+#define LOOK_MOST   (1 * KITH_SEC) /* at most */
+#define AWAIT_MOST  (1 * KITH_SEC) /* for a neighbour to be placed first, */
+#define AWAIT_LOOK  (50 * KITH_MS)
+#define AWAIT_AGAIN (10 * KITH_SEC) /* and not again so soon: there may be no host for that one */
 #define FRUITLESS_MOST                                                                             \
     32 /* slots that found none, one after the other: those after them will not either */
 
@@ -168,6 +171,21 @@ static void unplace(struct context *c, struct turn *t, const struct vacancy *v)
     arena_deinit(&mem);
 }
 
+/* Its neighbours have other coordinators, which decide at the same moment. */
+static bool awaits_neighbour(struct place *place, struct context *c, const struct turn *t,
+                             struct service *s, struct tally *tally)
+{
+    tally_service(tally, &c->catalog, s);
+    if (!tally->awaits)
+        return false;
+    if (!s->due->awaits_us || t->now_us >= s->due->awaits_us + AWAIT_AGAIN)
+        s->due->awaits_us = t->now_us;
+    if (t->now_us >= s->due->awaits_us + AWAIT_MOST)
+        return false;
+    come_again(place, c, s, t->now_us + AWAIT_LOOK);
+    return true;
+}
+
 static void fill(struct place *place, struct context *c, struct turn *t, struct vacancy *v,
                  struct tally *tally)
 {
@@ -263,7 +281,7 @@ static bool look_at(struct place *place, struct context *c, struct turn *t, stru
             place_confirm(c, t, &v);
         else if (place->filled >= FILLED_MOST)
             come_again(place, c, s, t->now_us + FILLED_PAUSE);
-        else
+        else if (!awaits_neighbour(place, c, t, s, tally))
             fill(place, c, t, &v, tally);
         break;
     }

@@ -1,7 +1,9 @@
 #include "control/placement/rank.h"
 
 #include "base/plant.h"
+#include "control/catalog/affinity.h"
 #include "control/catalog/tags.h"
+#include "control/placement/colocation.h"
 #include "control/placement/devices.h"
 #include "control/placement/fared.h"
 #include "state/hash.h"
@@ -225,6 +227,8 @@ static void look_at_strategy(struct tally *t, const struct catalog *c, const str
 
 void tally_keep(struct tally *t, const struct catalog *c)
 {
+    if (affinity_is_used(c)) /* `given` does not count what neighbours' instances do */
+        t->service = (struct ulid){0};
     if (t->given == c->given && !t->devices && !t->learns)
         return;
     arena_reset(t->mem);
@@ -252,10 +256,15 @@ void tally_service(struct tally *t, const struct catalog *c, const struct servic
             h->of_service++;
     }
     t->tags = tags_are_said(service_spec(c, s)) ? c : NULL;
-    for (size_t k = 0; k < t->count; k++)
+    for (size_t k = 0; k < t->count; k++) {
         t->hosts[k].of_place = t->hosts[k].liked = t->hosts[k].barred = 0;
+        t->hosts[k].objection = (struct objection){0};
+    }
     if (t->tags)
         look_at_tags(t, service_spec(c, s));
+    t->awaits = false;
+    if (affinity_is_used(c) || t->applied_n)
+        colocation_count(t, c, s);
     look_at_strategy(t, c, s);
     if (t->devices)
         t->devices->want = devices_wanted(&t->devices->kinds, &service_spec(c, s)->resources);
@@ -329,7 +338,8 @@ bool tally_fits(const struct tally_host *h, const struct service_spec *spec)
 {
     const struct resources *want = &spec->resources;
 
-    return !h->barred && (h->capacity.devices ? !h->no_devices : !want->devices) &&
+    return !h->barred && !h->objection.other.len &&
+           (h->capacity.devices ? !h->no_devices : !want->devices) &&
            has_room(h->most.cpu_millis, h->used.cpu_millis, want->cpu_millis) &&
            has_room(h->most.memory_bytes, h->used.memory_bytes, want->memory_bytes) &&
            has_room(h->most.disk_bytes, h->used.disk_bytes, want->disk_bytes);
@@ -381,7 +391,7 @@ static int pack_order(const struct service_spec *spec, const struct tally_host *
     return order ? order : more_first(a->placements, b->placements);
 }
 
-/* Each tag that is preferred makes up for one instance: all on one host would end with it. */
+/* Each tag or neighbour that is preferred makes up for one instance: all on one host would end with it. */
 static int spread_order(const struct service_spec *spec, const struct tally_host *a,
                         const struct tally_host *b)
 {

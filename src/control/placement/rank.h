@@ -17,6 +17,13 @@ uint32_t rank_weight(const struct member *m);
  * counted. One of an earlier version does not say, and gives what it has, of its disk any. */
 struct resources tally_most(const struct resources *capacity, const struct resources *claims);
 
+/* A rule about another service that keeps this one from a host (colocation.h). */
+struct objection {
+    struct bytes other; /* empty: there is none. In a service's row */
+    enum affinity_kind kind;
+    bool own; /* the rule is this service's; else the other one's */
+};
+
 /* What is given away of each live host. */
 struct tally_host {
     struct ulid node;
@@ -27,11 +34,13 @@ struct tally_host {
     uint32_t of_service; /* of the service that is being placed */
     struct bytes place;  /* the value of the tag that it is spread over; in the member's row */
     uint32_t of_place;   /* of the service, on all hosts with this one */
-    uint32_t liked;      /* tags that it prefers */
+    uint32_t liked;      /* tags that it prefers, and neighbours */
     bool barred;         /* it requires others */
-    bool no_devices;     /* it has too few for that one, */
-    int64_t cost;        /* or it would cost so much of them (fragment.h) */
-    int64_t price;       /* strategy cheap: tags_cost() */
+    struct objection objection;
+    bool marked;                 /* for colocation_count() alone */
+    bool no_devices;             /* it has too few for that one, */
+    int64_t cost;                /* or it would cost so much of them (fragment.h) */
+    int64_t price;               /* strategy cheap: tags_cost() */
     uint32_t starts, bad, badly; /* strategy adaptive, see fared.h; badly: in quarters */
 };
 
@@ -46,6 +55,11 @@ struct tally {                /* all but `mem` zeroed at first */
     uint64_t given;                /* of the catalog, as far as it is counted */
     bool learns;                   /* what is known of a service goes by its instances, too: */
     uint32_t starts;               /* of it on all hosts */
+    bool awaits;                   /* a neighbour that is to be placed before it lacks a host */
+    const struct service_spec
+        *applied; /* what is only thought through: as if these were applied, */
+    uint32_t applied_n;
+    struct supposed *supposed; /* and colocation_suppose() */
 };
 
 /* For a coordinator, which decides again and again: at the beginning of a turn, drops what is counted unless it still

@@ -1,6 +1,7 @@
 #include "control/placement/room.h"
 
 #include "control/placement/choice.h"
+#include "control/placement/colocation.h"
 #include "control/placement/devices.h"
 
 /* What a host has left to give; all, where that is not known. */
@@ -54,6 +55,16 @@ static void devices_missing(struct buf *out, const struct resources *needs)
     buf_str(out, " left: kithd --devices says what a host has");
 }
 
+/* Some have the tags. */
+static void ruled_out(struct buf *out, const struct catalog *c, const struct tally_host *h)
+{
+    while (h->barred)
+        h++;
+    buf_printf(out, "each host is ruled out by what runs there: " BYTES_FMT ", for one, ",
+               BYTES_ARG(node_name(c, &h->node)));
+    colocation_print(out, &h->objection);
+}
+
 void room_explain(struct buf *out, const struct catalog *c, const struct service *s,
                   struct tally *tally)
 {
@@ -63,7 +74,7 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
     uint64_t cpu = 0, memory = 0, disk = 0;
     bool fits = false, lacks = true; /* devices, everywhere */
     bool alone = choice_is_alone(spec), taken = true;
-    bool barred = true;
+    bool barred = true, others = false;
 
     tally_service(tally, c, s);
     for (size_t k = 0; k < tally->count; k++) {
@@ -76,6 +87,10 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
         fits = fits || tally_fits(h, spec);
         taken = taken && (h->of_service || !tally_fits(h, spec));
         barred = barred && h->barred;
+        if (h->barred || h->objection.other.len) { /* its room is of no use */
+            others = true;
+            continue;
+        }
         lacks = lacks && (h->no_devices || !h->capacity.devices);
         if (!most_cpu || host_cpu > cpu) {
             most_cpu = h;
@@ -103,6 +118,8 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
                      "not start it");
     else if (barred)
         buf_str(out, "no host has the tags that place.require names (`kithd --tag`)");
+    else if (!most_cpu)
+        ruled_out(out, c, tally->hosts);
     else if (needs->devices && lacks)
         devices_missing(out, needs);
     else if (needs->cpu_millis > cpu)
@@ -114,4 +131,6 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
     else
         buf_str(out, "no host has room: those with the processors that it needs have too little "
                      "memory or disk left");
+    if (others && most_cpu && !fits)
+        buf_str(out, "; `place` rules the other hosts out (`kith why-not`)");
 }

@@ -1,6 +1,8 @@
 #include "control/placement/what_if.h"
 
+#include "control/catalog/affinity.h"
 #include "control/common/context.h"
+#include "control/placement/colocation.h"
 #include "control/placement/displace.h"
 #include "control/placement/hold.h"
 #include "control/placement/place.h"
@@ -11,6 +13,7 @@
 struct decision {
     struct ulid coordinator;
     struct service *service;
+    uint64_t rank; /* affinity_rank(); 0: it has no rule, and none is about it */
 };
 
 struct look {
@@ -72,6 +75,7 @@ static enum what_if_end end_of(struct look *l, struct service *s, const struct p
         return WHAT_IF_NONE;
     *ret_to = h->node;
     tally_add(&l->tally, ret_to, service_spec(c, s));
+    colocation_suppose(&l->tally, service_spec(c, s), ret_to);
     return WHAT_IF_MOVES;
 }
 
@@ -104,12 +108,22 @@ static void take_back(struct look *l)
 static int by_coordinator(const void *a, const void *b)
 {
     const struct decision *x = a, *y = b;
-    int order = ulid_compare(&x->coordinator, &y->coordinator);
+    int order = x->rank ? 0 : ulid_compare(&x->coordinator, &y->coordinator);
 
+    if (x->rank != y->rank)
+        return x->rank < y->rank ? -1 : 1;
     return order ? order : ulid_compare(&x->service->id, &y->service->id);
 }
 
-/* All that are to run, by who would decide for them. */
+static uint64_t rank_of(const struct catalog *c, const struct service *s)
+{
+    if (!s->rules_n && !affinity_next_namer(c, &(struct affinity_namers){.name = s->row.name}))
+        return 0;
+    return affinity_rank(&(struct affinity_view){.catalog = c}, service_spec(c, s),
+                         service_wanted(c, s));
+}
+
+/* All that are to run, by who would decide for them; those that wait for each other last, in their turn. */
 static struct decision *list_decisions(const struct look *l, uint32_t *ret_n, struct arena *mem)
 {
     const struct catalog *c = &l->context->catalog;
@@ -128,6 +142,7 @@ static struct decision *list_decisions(const struct look *l, uint32_t *ret_n, st
         if (service_active(c, s) &&
             place_next_coordinator(c, &s->id, l->lost, l->lost_n, &d->coordinator)) {
             d->service = s;
+            d->rank = rank_of(c, s);
             ++*ret_n;
         }
     }
@@ -183,7 +198,7 @@ void what_if_lost(struct place *place, struct context *c, const struct turn *t,
     const struct decision *all = list_decisions(&l, &n, mem);
 
     for (uint32_t k = 0; k < n; k++) {
-        if (k && !ulid_equal(&all[k].coordinator, &all[k - 1].coordinator))
+        if (k && !all[k - 1].rank && !ulid_equal(&all[k].coordinator, &all[k - 1].coordinator))
             take_back(&l);
         look_at(&l, all[k].service);
     }

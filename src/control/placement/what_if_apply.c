@@ -1,9 +1,14 @@
 #include "control/placement/what_if_apply.h"
 
+#include "control/catalog/affinity.h"
 #include "control/catalog/specs.h"
 #include "control/common/context.h"
+#include "control/placement/colocation.h"
 #include "control/placement/displace.h"
+#include "control/placement/regroup.h"
 #include "control/placement/room.h"
+
+#include <stdlib.h>
 
 struct trying {
     struct place *place;
@@ -12,14 +17,17 @@ struct trying {
     const struct service_spec *spec;
     struct service as; /* what the service would be: a copy, or new, that nobody else sees */
     struct tally tally;
+    bool has_rules; /* some service has, or would have */
     struct arena mem;
     what_if_say *say;
     void *arg;
 };
 
-static void tell(const struct trying *w, const struct slot *slot, enum what_if_place place,
+static void tell(struct trying *w, const struct slot *slot, enum what_if_place place,
                  const struct ulid *host, struct bytes why)
 {
+    if (host && w->has_rules)
+        colocation_suppose(&w->tally, w->spec, host);
     w->say(w->arg, w->spec->name, slot, place, host, why);
 }
 
@@ -30,7 +38,19 @@ static bool stays(struct trying *w, const struct slot *slot)
 
     if (!p || ulid_is_zero(&p->row.node) || !node_lives(&w->context->catalog, &p->row.node))
         return false;
-    tell(w, slot, WHAT_IF_STAYS, &p->row.node, (struct bytes){0});
+    const struct tally_host *h = tally_find(&w->tally, &p->row.node);
+    struct vacancy v = {.service = &w->as, .slot = *slot};
+    struct buf why = {0};
+    uint32_t fitting;
+
+    if (h && h->objection.other.len) {
+        if (regroup_moves(w->spec) &&
+            choice_best(w->place, w->context, w->turn, &v, &w->tally, &fitting))
+            return false;
+        colocation_print(&why, &h->objection);
+    }
+    tell(w, slot, WHAT_IF_STAYS, &p->row.node, buf_bytes(&why));
+    buf_deinit(&why);
     return true;
 }
 
@@ -77,14 +97,47 @@ static void look_at_all(struct trying *w)
     }
 }
 
+struct ranked {
+    uint64_t rank;
+    uint32_t index;
+};
+
+static int by_rank(const void *a, const void *b)
+{
+    const struct ranked *x = a, *y = b;
+
+    if (x->rank != y->rank)
+        return x->rank < y->rank ? -1 : 1;
+    return (x->index > y->index) - (x->index < y->index);
+}
+
+static const struct ranked *in_turn(struct trying *w, const struct service_spec *specs, uint32_t n)
+{
+    struct affinity_view view = {&w->context->catalog, specs, n};
+    struct ranked *all = arena_array(&w->mem, n, sizeof(*all));
+
+    for (uint32_t k = 0; k < n; k++)
+        all[k] =
+            (struct ranked){w->has_rules ? affinity_rank(&view, &specs[k], specs[k].count) : 0, k};
+    if (n)
+        qsort(all, n, sizeof(*all), by_rank);
+    return all;
+}
+
 void what_if_applied(struct place *place, struct context *c, const struct turn *t,
                      const struct service_spec *specs, uint32_t n, what_if_say *say, void *arg)
 {
     struct trying w = {.place = place, .context = c, .turn = t, .say = say, .arg = arg};
     kith_time at_us = place->at_us; /* nothing is decided here */
 
-    w.tally.mem = &w.mem;
-    for (uint32_t k = 0; k < n; k++) {
+    w.has_rules = affinity_is_used(&c->catalog);
+    for (uint32_t k = 0; k < n; k++)
+        w.has_rules = w.has_rules || specs[k].affinity_n;
+    w.tally = (struct tally){.mem = &w.mem, .applied = specs, .applied_n = w.has_rules ? n : 0};
+    const struct ranked *order = in_turn(&w, specs, n);
+
+    for (uint32_t at = 0; at < n; at++) {
+        uint32_t k = order[at].index;
         const struct service *is = catalog_find(&c->catalog, specs[k].name);
 
         w.spec = &specs[k];

@@ -2,13 +2,14 @@
 #define KITH_CONTROL_WHAT_IF_APPLY_H
 /*
  * Where the instances of services would go if their specifications were applied now, by the rules that would decide
- * then (choice.h, displace.h). Slots that have a host keep it, as when it is done. One service after the other, in the
- * order given: coordinators would decide at the same time, and try again where that goes wrong.
+ * then (choice.h, displace.h). Slots that have a host keep it, as when it is done, unless a neighbour rules it out
+ * (regroup.h). One service after the other, in the order given or that of affinity_rank(): coordinators would decide at
+ * the same time, and try again where that goes wrong.
  */
 #include "control/placement/choice.h"
 
 enum what_if_place {
-    WHAT_IF_STAYS,     /* where it is */
+    WHAT_IF_STAYS,     /* where it is; against a rule, if `why` says so */
     WHAT_IF_STARTS,    /* on `host` */
     WHAT_IF_DISPLACES, /* likewise, in place of others with a lower priority */
     WHAT_IF_NOWHERE,   /* for want of a host; `why` says which */

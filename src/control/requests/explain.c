@@ -1,12 +1,15 @@
 #include "control/requests/explain.h"
 
+#include "control/catalog/affinity.h"
 #include "control/catalog/edges.h"
 #include "control/catalog/realm_rows.h"
 #include "control/commands/draft.h"
 #include "control/common/reply.h"
 #include "control/healing/heal_requests.h"
+#include "control/placement/colocation.h"
 #include "control/placement/hold.h"
 #include "control/placement/place.h"
+#include "control/placement/regroup.h"
 #include "control/placement/room.h"
 #include "control/requests/find_instance.h"
 #include "control/requests/jobs.h"
@@ -238,6 +241,25 @@ static void why_count(struct lines *l, struct context *c, struct turn *t, const 
     }
 }
 
+/* Where it runs against a rule about another service. */
+static void why_objected(struct lines *l, const struct catalog *c, const struct service *s,
+                         const struct placement *p, struct tally *tally)
+{
+    if (!affinity_is_used(c) || !service_wants_slot(c, s, &p->slot) || placement_moves(p))
+        return;
+    tally_service(tally, c, s);
+    const struct tally_host *h = tally_find(tally, &p->row.node);
+    struct buf why = {0};
+
+    if (!h || !h->objection.other.len)
+        return;
+    colocation_print(&why, &h->objection);
+    lines_add(l, "  against a rule: that host %s; %s", buf_cstr(&why),
+              regroup_moves(service_spec(c, s)) ? "it moves as soon as another host can take it"
+                                                : "it stays until `kith move` moves it");
+    buf_deinit(&why);
+}
+
 static void why_service(struct lines *l, const struct place *place, struct context *c,
                         struct turn *t, const struct service *s)
 {
@@ -271,6 +293,7 @@ static void why_service(struct lines *l, const struct place *place, struct conte
         if (ulid_is_zero(&p->row.node) && (s->job || withdrawn++)) /* a job: between two runs */
             continue;
         why_placement(l, c, p);
+        why_objected(l, &c->catalog, s, p, &tally);
         if (i)
             lines_add(l, "  %s is %s: " BYTES_FMT, ulid_text(instance_id(i)).s,
                       instance_state_name((enum instance_state)i->state),

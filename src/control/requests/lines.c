@@ -33,3 +33,26 @@ void lines_answer(const struct lines *l, struct turn *t, const struct incoming *
     reply_send(t, in, WIRE_WHY, &out);
     buf_deinit(&out);
 }
+
+const struct member *lines_member(const struct context *c, struct turn *t,
+                                  const struct incoming *in, struct bytes name)
+{
+    const struct member *m = members_find(c->catalog.members, name);
+
+    if (!m)
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "there is no member \"" BYTES_FMT "\", or several of that name: give its id",
+                  BYTES_ARG(name));
+    return m;
+}
+
+const char *lines_slot(struct lines *l, const struct slot *slot)
+{
+    struct buf text = {0};
+
+    slot_print(&text, slot);
+    const char *ret = arena_str(&l->mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return ret;
+}

@@ -2,254 +2,15 @@
 
 #include "control/commands/vet.h"
 #include "control/common/reply.h"
-#include "control/placement/hold.h"
 #include "control/placement/impact.h"
 #include "control/placement/place.h"
 #include "control/placement/what_if.h"
 #include "control/placement/what_if_apply.h"
 #include "control/requests/lines.h"
-#include "control/requests/why_abroad.h"
-
-#include <string.h>
-
-static const struct member *find_node(const struct context *c, struct turn *t,
-                                      const struct incoming *in, struct bytes name)
-{
-    const struct member *m = members_find(c->catalog.members, name);
-
-    if (!m)
-        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
-                  "there is no member \"" BYTES_FMT "\", or several of that name: give its id",
-                  BYTES_ARG(name));
-    return m;
-}
-
-static const char *slot_text(const struct slot *slot, struct arena *mem)
-{
-    struct buf text = {0};
-
-    slot_print(&text, slot);
-    const char *ret = arena_str(mem, buf_bytes(&text));
-
-    buf_deinit(&text);
-    return ret;
-}
-
-/* ---- why not ---- */
-
-static const struct tally_host *find_host(const struct tally *tally, const struct ulid *node)
-{
-    for (size_t k = 0; k < tally->count; k++) {
-        if (ulid_equal(&tally->hosts[k].node, node))
-            return &tally->hosts[k];
-    }
-    return NULL;
-}
-
-static void compare(struct lines *l, const struct context *c, const struct service *s,
-                    const char *head, const struct tally_host *h)
-{
-    lines_add(
-        l, "%s" BYTES_FMT ": %u of this service there, %u placements, %u permille of it given away",
-        head, BYTES_ARG(node_name(&c->catalog, &h->node)), h->of_service, h->placements,
-        tally_permille(h, service_spec(&c->catalog, s)));
-}
-
-/* Nothing keeps it from this host, but another one is better, or has the slot already. */
-static void others_better(struct lines *l, struct place *place, const struct context *c,
-                          const struct turn *t, const struct vacancy *v, const struct tally *tally,
-                          const struct tally_host *h)
-{
-    uint32_t fitting;
-    const struct tally_host *best = choice_best(place, c, t, v, tally, &fitting);
-
-    if (best == h) {
-        lines_add(l,
-                  "it would be chosen now: what runs stays where it is; `kith move " BYTES_FMT
-                  "/%s " BYTES_FMT "` brings it there",
-                  BYTES_ARG(v->service->row.name), slot_text(&v->slot, &l->mem),
-                  BYTES_ARG(node_name(&c->catalog, &h->node)));
-        return;
-    }
-    lines_add(l, "it could take one, and %u could; another is better", fitting);
-    compare(l, c, v->service, "this one, ", h);
-    if (best)
-        compare(l, c, v->service, "the best, ", best);
-}
-
-static void say_choice(struct lines *l, struct place *place, const struct context *c,
-                       const struct turn *t, const struct vacancy *v, struct tally *tally,
-                       const struct tally_host *h)
-{
-    const struct service_spec *spec = service_spec(&c->catalog, v->service);
-    kith_time at_us = KITH_NEVER;
-    struct ulid holder;
-    bool bound = hold_binds(&c->catalog, &place->lost, t, v->service, v->former, &holder, &at_us);
-
-    switch (choice_of(place, c, t, v, h, bound ? &holder : NULL)) {
-    case CHOICE_FITS:
-        if (rests_has(&c->resting, &h->node, t->wall_us / KITH_MS))
-            lines_add(
-                l,
-                "too much went wrong on it, so others come first: `kith heal --all`; `kith undrain " BYTES_FMT
-                "` ends that",
-                BYTES_ARG(node_name(&c->catalog, &h->node)));
-        others_better(l, place, c, t, v, tally, h);
-        break;
-    case CHOICE_OTHERS_SLOT:
-        lines_add(l, "its slot there is withdrawn, or about to be placed");
-        break;
-    case CHOICE_DRAINED:
-        lines_add(l, "the host is drained: `kith undrain " BYTES_FMT "` has it used again",
-                  BYTES_ARG(node_name(&c->catalog, &h->node)));
-        break;
-    case CHOICE_DATA:
-        if (spec->data != DATA_KIND_STATE) {
-            lines_add(l,
-                      "slot %s waits for " BYTES_FMT
-                      ", which may run it still: with `partition: owner` nobody else starts it",
-                      slot_text(&v->slot, &l->mem), BYTES_ARG(node_name(&c->catalog, &holder)));
-            break;
-        }
-        lines_add(l,
-                  "slot %s is bound to " BYTES_FMT
-                  ", which has its data; `kith move` takes them along",
-                  slot_text(&v->slot, &l->mem), BYTES_ARG(node_name(&c->catalog, &holder)));
-        break;
-    case CHOICE_TAGS:
-        lines_add(l, "it lacks a tag that place.require names (`kithd --tag`)");
-        break;
-    case CHOICE_ROOM:
-        if (spec->resources.devices && (h->no_devices || !h->capacity.devices)) {
-            lines_add(
-                l,
-                "it has too few of the devices left that the service wants, or none of that model");
-            break;
-        }
-        lines_add(
-            l,
-            "it has too little left: the service wants %llu thousandths of a processor and %llu "
-            "MiB, and %llu and %llu of %llu and %llu are given away",
-            (unsigned long long)spec->resources.cpu_millis,
-            (unsigned long long)(spec->resources.memory_bytes >> 20),
-            (unsigned long long)h->used.cpu_millis,
-            (unsigned long long)(h->used.memory_bytes >> 20),
-            (unsigned long long)h->most.cpu_millis,
-            (unsigned long long)(h->most.memory_bytes >> 20));
-        break;
-    case CHOICE_PORT:
-        lines_add(
-            l,
-            "another instance of the service is there: with `place: {apart: true}`, or a port that its file "
-            "names, a host takes one");
-        break;
-    case CHOICE_HAS_ONE:
-        lines_add(l, "an instance of slot %s runs there already", slot_text(&v->slot, &l->mem));
-        break;
-    case CHOICE_STILL:
-        lines_add(l, "its disk takes no writes now (is it full, or does it hang?)");
-        break;
-    case CHOICE_AVOIDED:
-        lines_add(l, "it refused slot %s, or failed with it, a while ago: `kith events` says how",
-                  slot_text(&v->slot, &l->mem));
-        break;
-    }
-}
-
-/* The slot that is asked about: one without a host, else the first. */
-static struct vacancy slot_to_explain(const struct context *c, struct service *s,
-                                      const struct ulid *node)
-{
-    struct vacancy v = {.service = s, .slot = slot_ordinal(0)};
-
-    if (service_every_host(s))
-        v.slot = slot_node(node);
-    for (uint32_t k = 0; k < service_wanted(&c->catalog, s) && !service_every_host(s); k++) {
-        struct slot slot = slot_ordinal(k);
-        const struct placement *p = catalog_placement(s, &slot);
-
-        if (!p || !catalog_placed(&c->catalog, p)) {
-            v.slot = slot;
-            break;
-        }
-    }
-    v.former = catalog_placement(s, &v.slot);
-    return v;
-}
-
-static void why_not(struct lines *l, struct place *place, const struct context *c,
-                    const struct turn *t, struct service *s, const struct member *m)
-{
-    struct tally tally = {.mem = &l->mem};
-    struct vacancy v = slot_to_explain(c, s, &m->id);
-    kith_time at_us = place->at_us; /* nothing is decided here */
-
-    tally_service(&tally, &c->catalog, s);
-    const struct tally_host *h = find_host(&tally, &m->id);
-
-    lines_add(l, BYTES_FMT " is to run %u times, and " BYTES_FMT " has %u of them",
-              BYTES_ARG(s->row.name), service_wanted(&c->catalog, s),
-              BYTES_ARG(node_name(&c->catalog, &m->id)), h ? h->of_service : 0);
-    if (!service_active(&c->catalog, s))
-        lines_add(l, "it is not to run at all now");
-    else if (!h)
-        lines_add(l, "the host does not live");
-    else if (service_every_host(s) && h->of_service)
-        lines_add(l, "it runs once on every host, there too");
-    else
-        say_choice(l, place, c, t, &v, &tally, h);
-    place->at_us = at_us;
-}
-
-static void why_not_abroad(struct lines *l, const struct endpoint_set *ep, const struct context *c,
-                           struct turn *t, const struct incoming *in, struct bytes name, size_t at)
-{
-    struct bytes bridge = bytes_of(name.data + at + 1, name.len - at - 1);
-
-    if (why_abroad(l, ep, c, t, bytes_of(name.data, at), bridge))
-        lines_answer(l, t, in);
-    else
-        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT, BYTES_ARG(bridge));
-}
-
-void outlook_why_not(const struct endpoint_set *ep, struct place *place, struct context *c,
-                     struct turn *t, const struct incoming *in)
-{
-    struct get_why_not request;
-    struct lines l = {0};
-    struct wire_error err;
-
-    if (get_why_not_decode(&request, in->payload, &l.mem, &err)) {
-        reply_bad(t, in, &err);
-        lines_deinit(&l);
-        return;
-    }
-    const uint8_t *at =
-        request.service.len ? memchr(request.service.data, '@', request.service.len) : NULL;
-
-    if (at) {
-        why_not_abroad(&l, ep, c, t, in, request.service, (size_t)(at - request.service.data));
-        lines_deinit(&l);
-        return;
-    }
-    struct service *s = catalog_find(&c->catalog, request.service);
-    const struct member *m = s ? find_node(c, t, in, request.node) : NULL;
-
-    if (!s) {
-        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
-                  BYTES_ARG(request.service));
-    } else if (m) {
-        why_not(&l, place, c, t, s, m);
-        lines_answer(&l, t, in);
-    }
-    lines_deinit(&l);
-}
-
-/* ---- what if ---- */
 
 static void say_slot(struct lines *l, const struct context *c, const struct what_if_slot *slot)
 {
-    const char *number = slot_text(&slot->slot, &l->mem);
+    const char *number = lines_slot(l, &slot->slot);
     struct bytes name = slot->service->row.name, from = node_name(&c->catalog, &slot->from);
 
     switch (slot->end) {
@@ -401,7 +162,7 @@ static void say_applied(void *arg, struct bytes service, const struct slot *slot
                         enum what_if_place place, const struct ulid *host, struct bytes why)
 {
     struct applying *a = arg;
-    const char *number = slot_text(slot, &a->lines->mem);
+    const char *number = lines_slot(a->lines, slot);
 
     if (a->pass == PASS_COUNTS)
         a->n[place]++;
@@ -409,11 +170,13 @@ static void say_applied(void *arg, struct bytes service, const struct slot *slot
         lines_add(a->lines, BYTES_FMT "/%s: " BYTES_FMT, BYTES_ARG(service), number,
                   BYTES_ARG(why));
     else if (a->pass == PASS_SOMEWHERE && place != WHAT_IF_NOWHERE)
-        lines_add(a->lines, BYTES_FMT "/%s %s on " BYTES_FMT "%s", BYTES_ARG(service), number,
-                  place == WHAT_IF_STAYS ? "stays" : "starts",
+        lines_add(a->lines, BYTES_FMT "/%s %s on " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(service),
+                  number, place == WHAT_IF_STAYS ? "stays" : "starts",
                   BYTES_ARG(node_name(&a->context->catalog, host)),
                   place == WHAT_IF_DISPLACES ? ", where others with a lower priority make room"
-                                             : "");
+                  : why.len                  ? ", though that host "
+                                             : "",
+                  BYTES_ARG(why));
 }
 
 /* They are not in the registry, but what is wrong with them would be said there, too. */
@@ -478,7 +241,7 @@ void outlook_what_if(struct place *place, struct context *c, struct turn *t,
         return;
     }
     while (n < request.lose_n) {
-        const struct member *m = find_node(c, t, in, request.lose[n]);
+        const struct member *m = lines_member(c, t, in, request.lose[n]);
 
         if (!m) {
             lines_deinit(&l);

@@ -31,6 +31,7 @@
 #include "control/requests/outlook.h"
 #include "control/requests/registry.h"
 #include "control/requests/rollout.h"
+#include "control/requests/why_not.h"
 #include "control/secrets/secret_requests.h"
 #include "trust/authority.h"
 
@@ -145,7 +146,7 @@ static bool receive_question(struct control *c, struct turn *t, const struct inc
         return true;
     case WIRE_GET_WHY_NOT:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
-            outlook_why_not(&c->endpoints, &c->place, &c->context, t, in);
+            why_not_answer(&c->endpoints, &c->place, &c->context, t, in);
         return true;
     case WIRE_GET_WHAT_IF:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))

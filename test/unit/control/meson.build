@@ -10,7 +10,7 @@ unit_modules = [
     'common/confirm', 'common/hostaddr',
     'endpoints/checklist', 'endpoints/check_ttl', 'endpoints/checkrun', 'endpoints/checktarget', 'endpoints/lookups', 'endpoints/maintenance', 'endpoints/mesh_trials', 'endpoints/queries',
     'endpoints/registration',
-    'placement/balance', 'placement/devices', 'placement/displace', 'placement/explained', 'placement/fared', 'placement/fragment', 'placement/hold', 'placement/place', 'placement/removal', 'placement/runs', 'placement/trial', 'placement/vacancy', 'placement/what_if',
+    'placement/balance', 'placement/devices', 'placement/displace', 'placement/explained', 'placement/fared', 'placement/fragment', 'placement/hold', 'placement/colocation', 'placement/place', 'placement/removal', 'placement/runs', 'placement/trial', 'placement/vacancy', 'placement/what_if',
     'host/arrival', 'host/disk_limit', 'host/exits', 'host/health', 'host/host', 'host/lease', 'host/lifecycle', 'host/mesh_trust', 'host/ports', 'host/rebind', 'host/rendering', 'host/restart', 'host/rolling',
     'keys/joining', 'keys/proposer', 'keys/sessions', 'keys/voting',
     'commands/batches', 'commands/command', 'commands/executor', 'commands/moving', 'commands/rename', 'commands/revert', 'commands/stale', 'requests/blame', 'commands/undo', 'commands/vet',

@@ -363,6 +363,14 @@ static void test_what_comes_later_is_refused(void **state)
     refuse(LEAST "resources: {limits: {processes: 0}}\n",
            "3:33: resources.limits.processes: \"0\" is out of range");
     refuse(LEAST "place: {require: []}\n", "3:18: place.require: must be a map");
+    refuse(LEAST "place: {with: {db: 1}}\n", "3:15: place.with: must be a list");
+    refuse(LEAST "place: {near: [db, Db]}\n", "3:20: place.near: \"Db\" is no name");
+    refuse(LEAST "place: {not_with: a}\n",
+           "3:19: place.not_with: that is this service itself; write apart: true");
+    refuse(LEAST "place: {not_near: [db], with: db}\n",
+           "3:19: place.not_near: db is in place.with, too");
+    refuse(LEAST "count: every\nplace: {with: [db, log]}\n",
+           "4:15: place.with: with `count: every` there is no host to choose");
 }
 
 static void test_variables(void **state)

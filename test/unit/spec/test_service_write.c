@@ -110,6 +110,14 @@ static void fill_place(struct rng *rng, struct service_spec *s, struct lists *l)
     s->require_n = (uint32_t)rng_below(rng, 4);
     s->prefer = l->meta;
     s->prefer_n = (uint32_t)rng_below(rng, 2);
+    static const struct affinity_rule rules[] = {
+        {AFFINITY_KIND_WITH, {(const uint8_t *)"cache", 5}},
+        {AFFINITY_KIND_WITH, {(const uint8_t *)"007", 3}},
+        {AFFINITY_KIND_NOT_WITH, {(const uint8_t *)"no", 2}},
+        {AFFINITY_KIND_NOT_NEAR, {(const uint8_t *)"build", 5}}};
+
+    s->affinity = rules;
+    s->affinity_n = s->every_host ? 0 : (uint32_t)rng_below(rng, 5);
     s->apart = rng_below(rng, 2);
     s->over = rng_below(rng, 2) ? bytes_str("zone") : (struct bytes){0};
 }

@@ -1,0 +1,22 @@
+#ifndef KITH_CONTROL_COLOCATION_H
+#define KITH_CONTROL_COLOCATION_H
+/*
+ * What the other services on a host mean for the one that is being placed (catalog/affinity.h).
+ *
+ * `with` and `not_with` rule a host out; `near` and `not_near` count as a preferred tag does. Rules hold from both
+ * sides: whom another service shuns does not go to its hosts, and whom it wants beside it prefers them.
+ *
+ * Two coordinators may choose one host at the same moment. The host has the last word (host/admission.h).
+ */
+#include "control/placement/rank.h"
+
+/* For tally_service(): sets each host's `objection`, adds to its `liked`, and sets the tally's `awaits`. */
+void colocation_count(struct tally *t, const struct catalog *c, const struct service *s);
+
+/* For what is only thought through: one of this service would be on that host. The specification is borrowed. */
+void colocation_suppose(struct tally *t, const struct service_spec *spec, const struct ulid *node);
+
+/* As the end of a sentence about the host: "has no cache, which place.with names". */
+void colocation_print(struct buf *out, const struct objection *o);
+
+#endif
