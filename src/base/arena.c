@@ -9,8 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A typical frame or step fits in one block; what is larger gets a block of its own size. */
-#define ARENA_BLOCK_BYTES 4096
+/* Most arenas live for one call and hold little: glibc hands out up to 1,032 bytes from the thread's own cache. Each
+ * further block is four times the one before, so that much takes few; what is larger gets a block of its own size. */
+#define ARENA_FIRST_BYTES 992
+#define ARENA_MOST_BYTES  (16 * ARENA_FIRST_BYTES)
 
 struct arena_block {
     struct arena_block *next;
@@ -62,13 +64,23 @@ void arena_reserve(struct arena *a, size_t size)
         a->head = block_new(size, a->head);
 }
 
+static size_t next_bytes(const struct arena *a, size_t size)
+{
+    size_t last = a->head ? a->head->cap : 0;
+    size_t usual = last < ARENA_MOST_BYTES / 4 ? 4 * last : ARENA_MOST_BYTES;
+
+    if (usual < ARENA_FIRST_BYTES)
+        usual = ARENA_FIRST_BYTES;
+    return size > usual ? size : usual;
+}
+
 /* Not zeroed. */
 static void *take(struct arena *a, size_t size)
 {
     assert(size <= SIZE_MAX / 2);
     size = ARENA_ROOM(size);
     if (!a->head || a->head->cap - a->head->len < size)
-        a->head = block_new(size > ARENA_BLOCK_BYTES ? size : ARENA_BLOCK_BYTES, a->head);
+        a->head = block_new(next_bytes(a, size), a->head);
 
     void *p = a->head->data + a->head->len;
 

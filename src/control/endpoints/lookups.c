@@ -201,13 +201,18 @@ static int compare_near(const void *a, const void *b)
 static const struct lookup_endpoint *near_first(const struct lookup_endpoint *list, uint32_t count,
                                                 struct arena *mem)
 {
+    uint32_t in_order = 1;
+
+    while (in_order < count && list[in_order - 1].distance_us <= list[in_order].distance_us)
+        in_order++;
+    if (in_order >= count)
+        return list;
     struct near *order = arena_array(mem, count, sizeof(*order));
     struct lookup_endpoint *sorted = arena_array(mem, count, sizeof(*sorted));
 
     for (uint32_t k = 0; k < count; k++)
         order[k] = (struct near){.distance_us = list[k].distance_us, .number = k};
-    if (count)
-        qsort(order, count, sizeof(*order), compare_near);
+    qsort(order, count, sizeof(*order), compare_near);
     for (uint32_t k = 0; k < count; k++)
         sorted[k] = list[order[k].number];
     return sorted;
@@ -242,20 +247,22 @@ static bool is_failing(const struct lookup_endpoint *e)
     return e->health == ENDPOINT_HEALTH_CRITICAL;
 }
 
-/* Two lists of one; the order in both is kept. */
-static void split(struct lookup_service *ret, const struct lookup_endpoint *list, uint32_t count,
+/* Two lists of one; the order in both is kept. The good ones stay in `list`: mostly all are. */
+static void split(struct lookup_service *ret, struct lookup_endpoint *list, uint32_t count,
                   struct arena *mem)
 {
-    struct lookup_endpoint *good = arena_array(mem, count, sizeof(*good));
-    struct lookup_endpoint *failing = arena_array(mem, count, sizeof(*failing));
+    struct lookup_endpoint *failing = NULL;
 
     for (uint32_t k = 0; k < count; k++) {
-        if (is_failing(&list[k]))
-            failing[ret->failing_n++] = list[k];
-        else
-            good[ret->endpoints_n++] = list[k];
+        if (!is_failing(&list[k])) {
+            list[ret->endpoints_n++] = list[k];
+            continue;
+        }
+        if (!failing)
+            failing = arena_array(mem, count - k, sizeof(*failing));
+        failing[ret->failing_n++] = list[k];
     }
-    ret->endpoints = near_first(good, ret->endpoints_n, mem);
+    ret->endpoints = near_first(list, ret->endpoints_n, mem);
     ret->failing = failing;
 }
 
