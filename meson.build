@@ -41,8 +41,9 @@ if get_option('optimization') in ['0', 'g', '1']
 endif
 
 # Sanitizers want lines and functions for their reports, not variables (which take a third of the compiler's time).
+# What they find ends the program: no test can pass over it, and there is a fifth less to compile.
 if get_option('b_sanitize') != 'none'
-    add_project_arguments('-g1', language: 'c')
+    add_project_arguments('-g1', '-fno-sanitize-recover=all', language: 'c')
 endif
 
 # Everything includes by "FOLDER/module.h"; the generated headers stand in the same place of the build folder.

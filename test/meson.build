@@ -10,6 +10,8 @@ test_args = system_args + ['-DKITH_SOURCE_ROOT="@0@"'.format(meson.project_sourc
 test_env = environment()
 test_env.set('ASAN_OPTIONS', 'detect_leaks=1:abort_on_error=0')
 test_env.set('UBSAN_OPTIONS', 'print_stacktrace=1:halt_on_error=1')
+# There are hundreds, and gold takes little more than half of the time for each.
+unit_linker = get_option('b_sanitize') == 'none' ? [] : cc.get_supported_link_arguments('-fuse-ld=gold')
 
 foreach folder : folders + ['cmd']
     if fs.exists('unit' / folder / 'meson.build')
@@ -46,7 +48,7 @@ foreach folder : folders + ['cmd']
                 include_directories: [kith_inc, test_inc, include_directories('unit' / folder)],
                 implicit_include_directories: false,
                 c_args: test_args,
-                link_args: wraps,
+                link_args: wraps + unit_linker,
                 dependencies: [folder_dep, kith_base_dep, cmocka] + unit_deps,
                 build_by_default: not fuzz,
             )

@@ -2,6 +2,9 @@
 
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/.." && pwd)
 
+# ccache goes by the compiler's list of headers; else it preprocesses each new file first, which costs a quarter more.
+export CCACHE_DEPEND=1
+
 say() {
     printf '%s\n' "$*"
 }
