@@ -45,11 +45,9 @@ static void read_document(struct file *f, const struct yaml_node *document)
 {
     struct service_spec *spec = &f->specs[f->count];
 
+    if (document->kind == YAML_NULL)
+        return; /* generated files end with ---, and people comment a service out */
     *spec = service_defaults;
-    if (document->kind == YAML_NULL) {
-        spec_error(f->c->errors, document->at, "an empty document: remove one of the --- lines");
-        return;
-    }
     if (document->kind != YAML_MAP) {
         spec_error(f->c->errors, document->at,
                    "a service is a map of keys, not %s; begin with "
@@ -129,7 +127,7 @@ static uint32_t count_documents(const struct yaml_node *documents)
     uint32_t count = 0;
 
     for (; documents; documents = documents->next)
-        count++;
+        count += documents->kind != YAML_NULL;
     return count;
 }
 

@@ -407,9 +407,15 @@ static void test_needs(void **state)
 static void test_the_file_as_a_whole(void **state)
 {
     (void)state;
+    struct reading r;
+    struct service_file file;
+
+    assert_int_equal(read_file(&r, "---\n# service: b\n---\n" LEAST "---\n", &file), 0);
+    assert_int_equal(file.count, 1);
+    reading_end(&r);
     refuse("", "0:0: there is no service in it");
     refuse("# all commented out\n", "0:0: there is no service in it");
-    refuse(LEAST "---\n", "3:1: an empty document");
+    refuse("---\n---\n", "0:0: there is no service in it");
     refuse("- service: a\n", "1:1: a service is a map of keys, not a list");
     refuse("just text\n", "1:1: a service is a map of keys, not text");
     refuse(LEAST "---\n" LEAST, "4:10: service: a is defined twice, first in line 1");
