@@ -21,6 +21,12 @@ bool affinity_is_used(const struct catalog *c)
     return mentions_all_rules(c) != NULL;
 }
 
+bool affinity_concerns(const struct catalog *c, const struct service *s)
+{
+    return affinity_is_used(c) &&
+           (s->rules_n || affinity_next_namer(c, &(struct affinity_namers){.name = s->row.name}));
+}
+
 bool affinity_says(const struct catalog *c, const struct service_spec *spec,
                    enum affinity_kind kind, struct bytes name)
 {
@@ -55,7 +61,7 @@ const struct service *affinity_next_namer(const struct catalog *c, struct affini
     return n->at ? n->at->service : NULL;
 }
 
-static bool is_member(const struct catalog *c, const struct affinity_group *g, struct bytes name)
+bool affinity_group_has(const struct catalog *c, const struct affinity_group *g, struct bytes name)
 {
     for (uint32_t k = 0; k < g->count; k++) {
         if (references_are_one(c, g->members[k]->name, name))
@@ -70,7 +76,7 @@ static void add_member(const struct affinity_view *v, struct affinity_group *g,
     if (references_are_one(v->catalog, g->members[0]->name, name))
         g->circle = namer->name;
     const struct service_spec *spec =
-        is_member(v->catalog, g, name) ? NULL : affinity_find(v, name);
+        affinity_group_has(v->catalog, g, name) ? NULL : affinity_find(v, name);
 
     if (spec && g->count == AFFINITY_GROUP_MAX)
         g->too_many = true;

@@ -21,6 +21,8 @@ const struct service_spec *affinity_find(const struct affinity_view *v, struct b
 
 /* Some service of the cluster has a rule. */
 bool affinity_is_used(const struct catalog *c);
+/* It has a rule, or another has one about it. */
+bool affinity_concerns(const struct catalog *c, const struct service *s);
 /* It has a rule of this kind about the service with that name. */
 bool affinity_says(const struct catalog *c, const struct service_spec *spec,
                    enum affinity_kind kind, struct bytes name);
@@ -47,6 +49,7 @@ struct affinity_group {
 };
 void affinity_group(const struct affinity_view *v, const struct service_spec *spec,
                     struct affinity_group *ret);
+bool affinity_group_has(const struct catalog *c, const struct affinity_group *g, struct bytes name);
 
 /* Of two services with a rule between them, the one with the lower rank gets its hosts first: the one that is named,
  * since the other goes by where it is; else the one with fewer slots, which the other could leave no host. */

@@ -141,6 +141,12 @@ static void move_whole(struct draft *r, struct mover *m)
         draft_reject(r, m->service->row.name);
         return;
     }
+    if (m->counts && ulid_is_zero(&row.node)) {
+        (void)refuse(
+            r, m->service->row.name,
+            "data move only while their slot has its host, and this one waits for it: `kith why` says for what");
+        return;
+    }
     if (service_spec(&c->context.catalog, m->service)->partition == PARTITION_OWNER &&
         !ulid_is_zero(&row.node) && !node_lives(&c->context.catalog, &row.node)) {
         (void)refuse(

@@ -47,6 +47,17 @@ static void reword_names(const struct rewording *how, const struct bytes **list,
     *list = ret;
 }
 
+static void reword_rules(const struct rewording *how, struct service_spec *spec)
+{
+    struct affinity_rule *rules = arena_array(how->mem, spec->affinity_n, sizeof(*rules));
+
+    for (uint32_t i = 0; i < spec->affinity_n; i++)
+        rules[i] =
+            (struct affinity_rule){.kind = spec->affinity[i].kind,
+                                   .service = how->name_of(how->arg, spec->affinity[i].service)};
+    spec->affinity = rules;
+}
+
 static void reword_pairs(const struct rewording *how, const struct pair **list, uint32_t n)
 {
     struct pair *ret = arena_array(how->mem, n, sizeof(*ret));
@@ -91,6 +102,7 @@ struct service_spec reword_spec(const struct rewording *how, const struct servic
 
     reword_names(how, &spec.needs, spec.needs_n);
     reword_names(how, &spec.wants, spec.wants_n);
+    reword_rules(how, &spec);
     reword_names(how, &spec.mesh.allow, spec.mesh.allow_n);
     if (spec.mesh.fallback.len)
         spec.mesh.fallback = how->name_of(how->arg, spec.mesh.fallback);

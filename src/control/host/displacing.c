@@ -1,5 +1,7 @@
 #include "control/host/displacing.h"
 
+#include "control/catalog/affinity.h"
+#include "control/common/context.h"
 #include "control/host/admission.h"
 #include "control/host/lifecycle.h"
 #include "control/host/local.h"
@@ -8,10 +10,11 @@
 #include "state/journal.h"
 
 /* Those that could go for it. */
-static struct displaceable *list_lower(const struct locals *locals, const struct local *i,
-                                       uint32_t *ret_n, struct arena *mem)
+static struct displaceable *list_lower(const struct locals *locals, const struct catalog *c,
+                                       const struct local *i, uint32_t *ret_n, struct arena *mem)
 {
     struct displaceable *all;
+    struct affinity_group group;
     struct local *other;
     uint32_t n = 0;
 
@@ -19,12 +22,14 @@ static struct displaceable *list_lower(const struct locals *locals, const struct
     n++;
     all = arena_array(mem, n, sizeof(*all));
     *ret_n = 0;
+    affinity_group(&(struct affinity_view){.catalog = c}, i->spec, &group);
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
         bool ready = other->phase == PHASE_UP || other->phase == PHASE_IDLE;
 
         if (admission_counts(other, i) && ready && !other->run_ms &&
-            other->spec->priority < i->spec->priority)
+            other->spec->priority < i->spec->priority &&
+            !affinity_group_has(c, &group, other->spec->name))
             all[(*ret_n)++] = (struct displaceable){.id = other->id,
                                                     .priority = other->spec->priority,
                                                     .stays = hold_counts(other->spec),
@@ -62,7 +67,7 @@ bool displacing_begin(struct locals *locals, struct context *c, struct turn *t, 
 
     if (!p || !p->row.displaces)
         return false;
-    struct displaceable *all = list_lower(locals, i, &n, &mem);
+    struct displaceable *all = list_lower(locals, &c->catalog, i, &n, &mem);
 
     i->displaces = displace_choose(all, n, &lack) > 0;
     for (uint32_t k = 0; k < n && i->displaces; k++) {

@@ -1,5 +1,6 @@
 #include "control/placement/displace.h"
 
+#include "control/catalog/affinity.h"
 #include "control/common/context.h"
 #include "control/placement/hold.h"
 
@@ -101,10 +102,12 @@ static size_t host_number(const struct tally *tally, const struct ulid *node)
     return k;
 }
 
-/* All with a lower priority, by host. */
+/* All with a lower priority, by host; but none that it is to be with. */
 static struct placed *list_lower(const struct catalog *c, const struct tally *tally,
-                                 uint32_t priority, uint32_t *ret_n, struct arena *mem)
+                                 const struct service_spec *own, uint32_t *ret_n, struct arena *mem)
 {
+    uint32_t priority = own->priority;
+    struct affinity_group group;
     struct placed *all;
     struct service *s;
     struct placement *p;
@@ -116,13 +119,14 @@ static struct placed *list_lower(const struct catalog *c, const struct tally *ta
             TREE_FOREACH_FROM(p, placement_tree, service_placements(s)) n++;
     }
     all = arena_array(mem, n, sizeof(*all));
+    affinity_group(&(struct affinity_view){.catalog = c}, own, &group);
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
             service_active(c, s) && !s->job ? service_spec(c, s) : NULL;
 
-        if (!spec || spec->priority >= priority)
+        if (!spec || spec->priority >= priority || affinity_group_has(c, &group, s->row.name))
             continue;
         TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
         {
@@ -200,7 +204,7 @@ const struct tally_host *displace_best(struct place *place, const struct context
     if (!spec->priority || is_busy(&c->catalog, v->service))
         return NULL;
     struct arena mem = {0}; /* not the tally's, which is kept for as long as the slot waits */
-    struct placed *all = list_lower(&c->catalog, tally, spec->priority, &n, &mem);
+    struct placed *all = list_lower(&c->catalog, tally, spec, &n, &mem);
     struct displaceable *here = arena_array(&mem, n, sizeof(*here));
 
     for (uint32_t k = 0; k < n;) {

@@ -6,7 +6,8 @@
  * host has the last word, as always: it looks whom it needs to end, ends them, and then starts the new one. Whoever is
  * ended was refused by its host, and goes where there is room, or waits for some.
  *
- * Runs of jobs are not ended, since nobody repeats them, and devices are not taken. What has its data here goes last.
+ * Runs of jobs are not ended, since nobody repeats them, nor what it is to be `with`, and devices are not taken.
+ * What has its data here goes last.
  */
 #include "control/placement/choice.h"
 

@@ -78,6 +78,11 @@ static uint32_t explain(struct context *c, const struct vacancy *v, const struct
     lines[n++] = bytes_str(arena_printf(
         mem, "%s: %u of this service there, %u placements, %u permille of it given away",
         strategy_name(spec->strategy), h->of_service, h->placements, tally_permille(h, spec)));
+    if (h->liked)
+        lines[n++] = bytes_str(arena_printf(
+            mem,
+            "it meets %u of the preferences for tags and for other services, its own and theirs",
+            h->liked));
     lines[n++] = bytes_str(arena_printf(mem, "%u of %zu live hosts could take it", fitting,
                                         members_alive(c->catalog.members)));
     return n;

@@ -259,6 +259,7 @@ void tally_service(struct tally *t, const struct catalog *c, const struct servic
     for (size_t k = 0; k < t->count; k++) {
         t->hosts[k].of_place = t->hosts[k].liked = t->hosts[k].barred = 0;
         t->hosts[k].objection = (struct objection){0};
+        t->hosts[k].shunned = 0;
     }
     if (t->tags)
         look_at_tags(t, service_spec(c, s));

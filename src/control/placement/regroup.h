@@ -5,6 +5,9 @@
  * another host, or the rule is new. One member does that for the whole cluster, so that two who shun each other do not
  * both leave. It is a move as `kith move` makes, one slot of a service at a time, and only where another host takes it:
  * nothing is stopped for a rule.
+ *
+ * It also makes way for a service that runs nowhere because each host has one that it must not meet: those of the host
+ * with the fewest move together on the others.
  */
 #include "control/placement/vacancy.h"
 
@@ -14,7 +17,7 @@ struct context;
 
 struct regroup {    /* a zeroed one is valid */
     uint64_t given; /* of the catalog, when it was last looked at */
-    bool broken;    /* some rule was, then */
+    bool broken;    /* some rule was, then, or a service ran nowhere */
     kith_time look_us;
 };
 

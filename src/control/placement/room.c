@@ -3,6 +3,7 @@
 #include "control/placement/choice.h"
 #include "control/placement/colocation.h"
 #include "control/placement/devices.h"
+#include "control/placement/hold.h"
 
 /* What a host has left to give; all, where that is not known. */
 static uint64_t left(uint64_t capacity, uint64_t used)
@@ -55,16 +56,6 @@ static void devices_missing(struct buf *out, const struct resources *needs)
     buf_str(out, " left: kithd --devices says what a host has");
 }
 
-/* Some have the tags. */
-static void ruled_out(struct buf *out, const struct catalog *c, const struct tally_host *h)
-{
-    while (h->barred)
-        h++;
-    buf_printf(out, "each host is ruled out by what runs there: " BYTES_FMT ", for one, ",
-               BYTES_ARG(node_name(c, &h->node)));
-    colocation_print(out, &h->objection);
-}
-
 void room_explain(struct buf *out, const struct catalog *c, const struct service *s,
                   struct tally *tally)
 {
@@ -74,7 +65,7 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
     uint64_t cpu = 0, memory = 0, disk = 0;
     bool fits = false, lacks = true; /* devices, everywhere */
     bool alone = choice_is_alone(spec), taken = true;
-    bool barred = true, others = false;
+    bool barred = true, others = false, objected = false;
 
     tally_service(tally, c, s);
     for (size_t k = 0; k < tally->count; k++) {
@@ -87,6 +78,7 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
         fits = fits || tally_fits(h, spec);
         taken = taken && (h->of_service || !tally_fits(h, spec));
         barred = barred && h->barred;
+        objected = objected || h->objection.other.len;
         if (h->barred || h->objection.other.len) { /* its room is of no use */
             others = true;
             continue;
@@ -108,18 +100,20 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
     if (!tally->count)
         buf_str(out, "no host is alive");
     else if (fits && alone && taken)
-        buf_printf(
-            out,
-            "each host that could take one has one already, and %s: add a host, or ask for fewer",
-            spec->apart ? "`place: {apart: true}` allows no second"
-                        : "the port that its file names is free once on each");
+        buf_printf(out,
+                   "each host that could take one has one already, and %s: %s, or ask for fewer",
+                   spec->apart ? "`place: {apart: true}` allows no second"
+                               : "the port that its file names is free once on each",
+                   objected ? "see to those that are ruled out" : "add a host");
+    else if (fits && objected && (spec->every_host || hold_counts(spec)))
+        buf_str(out, "a slot has no host yet, and can have only its own");
     else if (fits)
         buf_str(out, "a slot has no host yet: it was not decided, or those with room for it could "
                      "not start it");
     else if (barred)
         buf_str(out, "no host has the tags that place.require names (`kithd --tag`)");
     else if (!most_cpu)
-        ruled_out(out, c, tally->hosts);
+        buf_str(out, "no host may take it");
     else if (needs->devices && lacks)
         devices_missing(out, needs);
     else if (needs->cpu_millis > cpu)
@@ -131,6 +125,18 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
     else
         buf_str(out, "no host has room: those with the processors that it needs have too little "
                      "memory or disk left");
-    if (others && most_cpu && !fits)
-        buf_str(out, "; `place` rules the other hosts out (`kith why-not`)");
+    if (others && !barred) {
+        buf_str(out, most_cpu ? ". Ruled out: " : ": ");
+        colocation_print_hosts(out, c, tally);
+    }
+}
+
+bool room_anywhere(const struct catalog *c, const struct service *s, struct tally *tally)
+{
+    size_t k = 0;
+
+    tally_service(tally, c, s);
+    while (k < tally->count && !tally_fits(&tally->hosts[k], service_spec(c, s)))
+        k++;
+    return k < tally->count;
 }

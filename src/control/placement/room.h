@@ -6,5 +6,7 @@
 /* `tally` as for placing: counted once for all services that are asked about. */
 void room_explain(struct buf *out, const struct catalog *c, const struct service *s,
                   struct tally *tally);
+/* Some live host has the room, the tags and the neighbours for one of it. */
+bool room_anywhere(const struct catalog *c, const struct service *s, struct tally *tally);
 
 #endif

@@ -117,7 +117,7 @@ static int by_coordinator(const void *a, const void *b)
 
 static uint64_t rank_of(const struct catalog *c, const struct service *s)
 {
-    if (!s->rules_n && !affinity_next_namer(c, &(struct affinity_namers){.name = s->row.name}))
+    if (!affinity_concerns(c, s))
         return 0;
     return affinity_rank(&(struct affinity_view){.catalog = c}, service_spec(c, s),
                          service_wanted(c, s));

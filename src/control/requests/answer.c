@@ -102,6 +102,8 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
     };
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
+    if (!info->problem.len)
+        info->problem = explain_broken_rule(&c->catalog, s, tally);
     info->promises = spec && (spec->sla.available_ppm || spec->sla.latency_p95_ms);
     if (spec && asked->functions) {
         info->functions = spec->functions;

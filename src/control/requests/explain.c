@@ -89,6 +89,34 @@ static void explain_host(struct buf *text, const struct context *c, const struct
     }
 }
 
+static void explain_nowhere(struct buf *text, const struct catalog *c, const struct service *s,
+                            struct tally *tally)
+{
+    buf_str(text, "the host does not answer, and ");
+    room_explain(text, c, s, tally);
+}
+
+/* No slot of a job is wanted between two runs, so nothing else would tell that none can begin. */
+static struct bytes explain_job(const struct catalog *c, const struct service *s,
+                                struct tally *tally)
+{
+    struct slot slot = slot_ordinal(0);
+    const struct placement *p = catalog_placement(s, &slot);
+    struct buf text = {0};
+
+    if (!service_active(c, s) || (p && !ulid_is_zero(&p->row.node)) ||
+        (service_spec(c, s)->job.kind == JOB_KIND_ONCE && p && !p->row.waits_ms) ||
+        room_anywhere(c, s, tally))
+        return (struct bytes){0};
+    buf_str(&text, "no run can begin: ");
+    room_explain(&text, c, s, tally);
+    struct bytes ret =
+        arena_bytes(tally->mem, wire_text_clip(buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX));
+
+    buf_deinit(&text);
+    return ret;
+}
+
 struct bytes explain_problem(const struct place *place, const struct context *c,
                              const struct service *s, struct tally *tally)
 {
@@ -101,7 +129,7 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
     if (s->row.desired == DESIRED_REMOVED)
         return bytes_str("is being removed");
     if (service_serving(&c->catalog, s) + service_finished(s, /* well= */ true) >= wanted)
-        return (struct bytes){0};
+        return s->job ? explain_job(&c->catalog, s, tally) : (struct bytes){0};
     p = bad_slot(c, s, &i);
     if (!p) {
         room_explain(&text, &c->catalog, s, tally);
@@ -113,6 +141,8 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
             buf_str(&text, "answers, its host's daemon is away");
         else if (explain_data(&text, place, c, s, p))
             ;
+        else if (!node_lives(&c->catalog, &p->row.node) && !room_anywhere(&c->catalog, s, tally))
+            explain_nowhere(&text, &c->catalog, s, tally);
         else if (!node_lives(&c->catalog, &p->row.node))
             explain_host(&text, c, p);
         else if (!i)
@@ -125,6 +155,30 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
 
     buf_deinit(&text);
     buf_deinit(&slot);
+    return ret;
+}
+
+struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
+                                 struct tally *tally)
+{
+    struct placement *p;
+    struct buf text = {0};
+
+    if (!affinity_concerns(c, s) || !service_active(c, s))
+        return (struct bytes){0};
+    tally_service(tally, c, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        const struct tally_host *h = tally_find(tally, &p->row.node);
+
+        if (text.len || !h || !h->objection.other.len || !service_wants_slot(c, s, &p->slot))
+            continue;
+        buf_printf(&text, "runs against a rule: " BYTES_FMT " ", BYTES_ARG(node_name(c, &h->node)));
+        colocation_print(&text, &h->objection);
+    }
+    struct bytes ret = arena_bytes(tally->mem, buf_bytes(&text));
+
+    buf_deinit(&text);
     return ret;
 }
 
@@ -245,7 +299,7 @@ static void why_count(struct lines *l, struct context *c, struct turn *t, const 
 static void why_objected(struct lines *l, const struct catalog *c, const struct service *s,
                          const struct placement *p, struct tally *tally)
 {
-    if (!affinity_is_used(c) || !service_wants_slot(c, s, &p->slot) || placement_moves(p))
+    if (!affinity_concerns(c, s) || !service_wants_slot(c, s, &p->slot) || placement_moves(p))
         return;
     tally_service(tally, c, s);
     const struct tally_host *h = tally_find(tally, &p->row.node);
@@ -278,7 +332,7 @@ static void why_service(struct lines *l, const struct place *place, struct conte
                   " (`kith rollout`)",
                   BYTES_ARG(back));
     if (problem.len)
-        lines_add(l, "not at its count: " BYTES_FMT, BYTES_ARG(problem));
+        lines_add(l, "%s" BYTES_FMT, s->job ? "" : "not at its count: ", BYTES_ARG(problem));
     if (place_coordinator(&c->catalog, &s->id, &coordinator))
         lines_add(l, BYTES_FMT " decides where it goes",
                   BYTES_ARG(node_called(&c->catalog, &coordinator)));

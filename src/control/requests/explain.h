@@ -16,5 +16,8 @@ void explain_why(struct place *place, const struct mesh_told *mesh, const struct
 /* Why a service is not at its count; empty when it is. In the arena of `tally`, which several of these share. */
 struct bytes explain_problem(const struct place *place, const struct context *c,
                              const struct service *s, struct tally *tally);
+/* Of one that is at its count: where it runs against place.with or not_with. In the tally's memory; empty: nowhere. */
+struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
+                                 struct tally *tally);
 
 #endif

@@ -34,7 +34,10 @@ static void others_better(struct lines *l, struct place *place, const struct con
                   BYTES_ARG(node_name(&c->catalog, &h->node)));
         return;
     }
-    lines_add(l, "it could take one, and %u could; another is better", fitting);
+    lines_add(l, "it could take one, and %u could; another is %s", fitting,
+              best && !tally_order(service_spec(&c->catalog, v->service), best, h)
+                  ? "as good, and comes first by chance"
+                  : "better");
     if (best && best->liked > h->liked)
         lines_add(l, "that one has more of the tags and neighbours that the service prefers");
     compare(l, c, v->service, "this one, ", h);

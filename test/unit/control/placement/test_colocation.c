@@ -129,6 +129,8 @@ static void test_the_other_comes_back_to_it(void **state)
     world_change(w, 0, COMMAND_KIND_SCALE, "cache", 0, false);
     world_pass(w, KITH_MIN);
     why(w, "web", "against a rule: that host has no cache");
+    ask(w, WIRE_GET_SERVICES, &get_services_struct, &(struct get_services){0});
+    answers(w, "runs against a rule: ");
     world_change(w, 0, COMMAND_KIND_SCALE, "cache", 1, false);
     world_pass(w, KITH_MIN);
     assert_true(is_with(w, "web", 1, "cache"));
@@ -267,6 +269,9 @@ static void test_a_rule_outlasts_a_new_name(void **state)
     assert_true(world_done(w));
     why_not(w, "night", world_host_of(w, "db"), "whose place.not_with names this service");
     why_not(w, "db", world_host_of(w, "batch"), "which place.not_with names");
+    change(w, (struct change){.kind = COMMAND_KIND_MIGRATE});
+    world_pass(w, 10 * KITH_SEC);
+    why_not(w, "db", world_host_of(w, "batch"), "it has night, which place.not_with names");
     world_free(w);
 }
 
@@ -291,6 +296,107 @@ static void test_the_loss_of_their_host_is_foretold(void **state)
     for (uint32_t k = 0; k < said.count; k++)
         assert_true(ulid_equal(&said.slots[k].to, &w->nodes[world_host_of(w, "web")].id));
     arena_deinit(&mem);
+    world_free(w);
+}
+
+static void test_those_that_it_names_go_where_it_can_follow(void **state)
+{
+    (void)state;
+    for (unsigned round = 0; round < 6; round++) {
+        struct world *w = world_new(4);
+        struct pair cheap = {bytes_str("cost"), bytes_str("1")};
+        struct affinity_rule both[] = {{AFFINITY_KIND_WITH, bytes_str("p")},
+                                       {AFFINITY_KIND_WITH, bytes_str("q")}};
+        struct service_spec specs[] = {plain("r", 1), plain("p", 1), plain("q", 1)};
+
+        w->nodes[round % 4].cost = "1";
+        world_kill(w, round % 4);
+        world_restart_empty(w, round % 4);
+        world_pass(w, 10 * KITH_SEC);
+        specs[0].affinity = both;
+        specs[0].affinity_n = 2;
+        specs[0].require = &cheap;
+        specs[0].require_n = round % 2;
+        world_apply(w, 0, specs, 3);
+        world_until(w, is_with(w, "r", 1, "p") && is_with(w, "r", 1, "q"), 3 * KITH_SEC);
+        world_free(w);
+    }
+}
+
+static void test_way_is_made_for_what_runs_nowhere(void **state)
+{
+    (void)state;
+    struct world *w = world_new(4);
+
+    apply(w, ruled(w, "db", 1, AFFINITY_KIND_NOT_WITH, "web"));
+    apply(w, plain("web", 5));
+    unsigned host = world_host_of(w, "db");
+    size_t at = world_log_end(w);
+
+    world_pause(w, host, KITH_MIN); /* a daemon that restarts is no reason */
+    world_pass(w, 20 * KITH_SEC);
+    world_restart(w, host);
+    world_pass(w, 20 * KITH_SEC);
+    assert_int_equal(world_logged(w, "start", at), 0);
+    world_kill(w, host);
+    for (kith_time until_us = w->now_us + KITH_MIN; w->now_us < until_us; world_step(w))
+        assert_true(world_running(w, "web") >= 5 && !hosts_with_both(w, "db", "web"));
+    assert_int_equal(world_running(w, "db"), 1);
+    assert_int_equal(world_running(w, "web"), 5);
+    world_free(w);
+}
+
+static void test_data_keep_their_host_while_stopped(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec db = plain("db", 1);
+
+    db.data = DATA_KIND_STATE;
+    apply(w, db);
+    unsigned host = world_host_of(w, "db");
+
+    world_change(w, 0, COMMAND_KIND_STOP, "db", 0, false);
+    world_pass(w, KITH_MIN);
+    apply(w, ruled(w, "batch", 4, AFFINITY_KIND_NOT_WITH, "db"));
+    assert_int_equal(world_running_on(w, host, "batch"), 0);
+    world_change(w, 0, COMMAND_KIND_START, "db", 0, false);
+    world_until(w, world_running_on(w, host, "db") == 1, 5 * KITH_SEC);
+    world_free(w);
+}
+
+static void test_it_does_not_displace_whom_it_is_to_be_with(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+    struct service_spec cache = plain("cache", 1),
+                        vip = ruled(w, "vip", 1, AFFINITY_KIND_WITH, "cache");
+
+    cache.resources.cpu_millis = vip.resources.cpu_millis = 1500;
+    vip.priority = 10;
+    apply(w, cache);
+    size_t at = world_log_end(w);
+
+    apply(w, vip);
+    assert_int_equal(world_logged(w, "end cache", at), 0);
+    assert_int_equal(world_running(w, "vip"), 0);
+    why(w, "vip", "no host has room");
+    answers(w, "has no cache, which place.with names");
+    world_free(w);
+}
+
+static void test_a_job_goes_by_them_and_says_when_it_cannot(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec backup = ruled(w, "backup", 0, AFFINITY_KIND_WITH, "db");
+
+    backup.job = (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 5000};
+    backup.on_exit = ON_EXIT_NEVER;
+    apply(w, backup);
+    why(w, "backup", "no run can begin: no host may take it");
+    apply(w, plain("db", 1));
+    assert_true(is_with(w, "backup", 1, "db"));
     world_free(w);
 }
 
@@ -392,6 +498,11 @@ int main(void)
         cmocka_unit_test(test_a_new_rule_moves_what_has_no_data),
         cmocka_unit_test(test_a_rule_outlasts_a_new_name),
         cmocka_unit_test(test_the_loss_of_their_host_is_foretold),
+        cmocka_unit_test(test_those_that_it_names_go_where_it_can_follow),
+        cmocka_unit_test(test_way_is_made_for_what_runs_nowhere),
+        cmocka_unit_test(test_data_keep_their_host_while_stopped),
+        cmocka_unit_test(test_it_does_not_displace_whom_it_is_to_be_with),
+        cmocka_unit_test(test_a_job_goes_by_them_and_says_when_it_cannot),
         cmocka_unit_test(test_what_no_cluster_could_keep_is_refused),
         cmocka_unit_test(test_stories),
     };
