@@ -2,18 +2,15 @@
 
 #include "control/catalog/service_status.h"
 #include "control/control_internal.h"
+#include "control/host/app_token.h"
 
 static bool has_its_slot(const struct catalog *c, const struct ulid *node, const struct row *row)
 {
-    struct token_row token;
-    struct arena mem = {0};
-    struct wire_error err;
     struct ulid id;
-    bool read = token_row_decode(&token, row->value, &mem, &err) == 0 &&
-                ulid_parse(&id, token.accessor) == 0;
-    const struct instance *i = read ? catalog_instance(c, node, &id) : NULL;
+    int64_t made_ms;
+    const struct instance *i =
+        app_token_read(row, &id, &made_ms) ? catalog_instance(c, node, &id) : NULL;
 
-    arena_deinit(&mem);
     if (!i)
         return false;
     struct slot slot = instance_slot(i);

@@ -84,18 +84,26 @@ void app_token_follow(const struct context *c, struct turn *t, const struct loca
         give(c, t, i, bytes_of(&key, sizeof(key)));
 }
 
-static bool has_process(const struct locals *locals, const struct row *row)
+bool app_token_read(const struct row *row, struct ulid *ret_instance, int64_t *ret_made_ms)
 {
     struct token_row token;
     struct arena mem = {0};
     struct wire_error err;
-    struct ulid id;
     bool read = token_row_decode(&token, row->value, &mem, &err) == 0 &&
-                ulid_parse(&id, token.accessor) == 0;
-    const struct local *i = read ? local_find(locals, &id) : NULL;
+                ulid_parse(ret_instance, token.accessor) == 0;
 
+    *ret_made_ms = read ? token.made_ms : 0;
     arena_deinit(&mem);
-    return i && i->phase != PHASE_IDLE && i->token_ms == token.made_ms;
+    return read;
+}
+
+static bool has_process(const struct locals *locals, const struct row *row)
+{
+    struct ulid id;
+    int64_t made_ms;
+    const struct local *i = app_token_read(row, &id, &made_ms) ? local_find(locals, &id) : NULL;
+
+    return i && i->phase != PHASE_IDLE && i->token_ms == made_ms;
 }
 
 void app_token_sweep(const struct locals *locals, const struct context *c, struct turn *t)

@@ -15,6 +15,8 @@ void app_token_renew(const struct context *c, struct turn *t, struct local *i);
 void app_token_recall(const struct context *c, struct local *i);
 /* Its phase may have changed. */
 void app_token_follow(const struct context *c, struct turn *t, const struct local *i);
+/* Whose token a row of table app_token is, and when it was made. False: the row cannot be read. */
+bool app_token_read(const struct row *row, struct ulid *ret_instance, int64_t *ret_made_ms);
 /* Ends those of instances that went in another way, such as with the host's power. */
 void app_token_sweep(const struct locals *locals, const struct context *c, struct turn *t);
 

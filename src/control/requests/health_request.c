@@ -157,6 +157,9 @@ static bool can_be_asked(const struct context *c, const struct ulid *node)
            m->row->feature >= FEATURE_HEALTH;
 }
 
+/* With the instance's host: no file is read for it, and `kith` is to hear why before it gives up. */
+#define PATIENCE (4 * KITH_SEC)
+
 /* False: it was handed on, or refused. */
 static bool look_for_instance(struct control *c, struct turn *t, const struct incoming *in,
                               struct read_wait *w, struct bytes what, struct report *r)
@@ -165,6 +168,7 @@ static bool look_for_instance(struct control *c, struct turn *t, const struct in
 
     if (i && !w->forwarded && can_be_asked(&c->context, instance_node(i))) {
         w->node = *instance_node(i);
+        w->patience_us = PATIENCE;
         reads_hand_on(&c->reads, &c->context, t, in, w, WIRE_GET_HEALTH);
         return false;
     }

@@ -12,6 +12,7 @@ struct read_wait reads_begin(struct reads *r, const struct incoming *in, bool fo
     return (struct read_wait){.route = in->route,
                               .correlation = in->envelope->correlation,
                               .forwarded = forwarded,
+                              .patience_us = READS_PATIENCE,
                               .number = ++r->last};
 }
 
@@ -60,7 +61,7 @@ bool reads_add(struct reads *r, struct context *c, struct turn *t, struct read_w
         reads_fail(t, w, FAIL_CODE_BUSY, "too many files are being read for others: try again");
         return false;
     }
-    w->until_us = t->now_us + READS_PATIENCE;
+    w->until_us = t->now_us + w->patience_us;
     r->waits[r->count++] = *w;
     c->dirty = true; /* there is a deadline more */
     return true;
@@ -86,9 +87,6 @@ void reads_hand_on(struct reads *r, struct context *c, struct turn *t, const str
     }
     if (!reads_add(r, c, t, w))
         return;
-    if (kind ==
-        WIRE_GET_HEALTH) /* nothing is read for it, and `kith` is to hear why before it gives up */
-        r->waits[r->count - 1].until_us = t->now_us + READS_GLANCE;
     forward_encode(&out, &request);
     post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), w->number);
     buf_deinit(&out);

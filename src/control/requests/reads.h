@@ -9,7 +9,6 @@
 
 #define READS_MAX      64
 #define READS_PATIENCE (10 * KITH_SEC)
-#define READS_GLANCE   (4 * KITH_SEC)
 
 struct context;
 
@@ -19,7 +18,8 @@ struct read_wait {
     struct ulid node;     /* handed on to; zero: read here */
     uint64_t route;       /* who asked */
     uint64_t correlation;
-    bool forwarded; /* asked by another peer for its client */
+    bool forwarded;        /* asked by another peer for its client */
+    kith_time patience_us; /* READS_PATIENCE, unless it is set before the read is under way */
     kith_time until_us;
 };
 
