@@ -34,6 +34,22 @@ def logs_come_with_signing_in(cluster, b):
     well(b)
 
 
+def a_revoked_token_ends_the_session(cluster, b):
+    """The open page says so by itself, and offers to sign in again."""
+    peer = cluster.peers[0]
+    own = peer.kith("token", "create", "dash", "--role", "operator").strip()
+    b.open(ui(peer))
+    eventually("HTTP knows it", lambda: b.run(
+        "return fetch('/api/v1/whoami', {headers: {'X-Consul-Token': arguments[0]}}).then((a) => a.ok)", own))
+    b.open("about:blank")
+    b.open(ui(peer, "#token=" + own))
+    b.sees("Sign out")
+    peer.kith("token", "revoke", "dash")
+    b.sees("Your session has ended")
+    expect("offers to sign out", "Sign out" in b.text(), False)
+    b.problems()  # the browser tells of each refusal
+
+
 def what_others_need_is_missed_at_0(cluster, b):
     """A service without any instance is as it was wanted, but others need it."""
     peer = cluster.peers[0]
@@ -234,7 +250,7 @@ def what_ran_on_a_lost_host_is_elsewhere(cluster, b):
 
 
 STORY = (
-    logs_come_with_signing_in, what_others_need_is_missed_at_0, a_refused_change_does_not_look_done,
+    logs_come_with_signing_in, a_revoked_token_ends_the_session, what_others_need_is_missed_at_0, a_refused_change_does_not_look_done,
     a_peer_that_is_cut_off_does_not_have_the_others_forgotten, a_job_shows_its_runs, changes_of_both_sides_are_told_plainly,
     keys_are_written_and_removed, messages_come_as_they_are_sent, services_show_what_applications_say, figures_follow_what_moves,
     what_ran_on_a_lost_host_is_elsewhere)

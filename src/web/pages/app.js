@@ -5,7 +5,7 @@ import {overview} from "./overview.js";
 import {button, icon, link as linkTo, said} from "./parts.js";
 import {services} from "./services.js";
 import {leave, openSignIn, signInByLink} from "./sign.js";
-import {allowed, draw, identity, link, refreshes, session, start, touchAll} from "./state.js";
+import {allowed, draw, identity, lapse, link, refreshes, session, start, touchAll} from "./state.js";
 import {h, render} from "./view.js";
 import {span} from "./words.js";
 
@@ -72,6 +72,9 @@ function fetchPage(name) {
 /* ---- drawing ---- */
 
 function banner() {
+    if (lapse.is && !link.since)
+        return h("p", {class: "banner", role: "status"}, icon("bad"), "Your session has ended: its token was revoked or has expired. ",
+            button("Sign in", () => openSignIn()));
     if (!link.since)
         return null;
     return h("p", {class: "banner", role: "status"}, icon("bad"),

@@ -59,8 +59,10 @@ export class Resource {
             this.error = /** @type {import("./api.js").Refused} */ (error);
             if (!this.error.status)
                 seen(-1);
-            if (this.error.status === 403)
+            if (this.error.status === 403) {
                 this.data = null;
+                void noticeEnd();
+            }
         }
         this.reading = false;
         this.at = performance.now();
@@ -80,6 +82,9 @@ let drawPage = () => {};
 
 /** How it stands with the peer: `since` is when what is shown was told, in ms, while it cannot be reached; else 0. */
 export const link = {live: false, since: 0};
+
+/** The session has ended by itself, and nobody has signed in since. */
+export const lapse = {is: false};
 
 /** @type {Session} */
 export const session = {needed: true, signed_in: false, reads: true, possible: true, by_roles: false, name: "", version: ""};
@@ -237,6 +242,7 @@ export function open() {
     });
     source.onopen = () => {
         link.live = true;
+        void noticeEnd();
         touchAll();
         draw();
     };
@@ -246,13 +252,31 @@ export function open() {
         draw();
         close();
         retry = window.setTimeout(open, RETRY_MS);
+        void noticeEnd();
     };
+}
+
+let noticing = false;
+
+/** A refusal, or a stream that ends or begins anew, may mean that the token was revoked or has expired. */
+async function noticeEnd() {
+    if (!session.signed_in || noticing)
+        return;
+    noticing = true;
+    const now = await readSession().catch(() => session);
+    if (!now.signed_in) {
+        lapse.is = true;
+        await renewSession();
+        touchAll();
+    }
+    noticing = false;
 }
 
 /** Asks again who one is here. */
 export async function renewSession() {
     try {
         Object.assign(session, await readSession());
+        lapse.is &&= !session.signed_in;
         await readChoices(session.signed_in);
     } catch {
         seen(-1);
