@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* Most keys that a schema has; for the list that suggestions are picked from. */
-#define MOST_KEYS 32
+#define MOST_KEYS 64
 
 /* What is quoted from the text in a message. */
 #define QUOTE_BYTES 40

@@ -259,6 +259,7 @@ static void test_keys_and_types(void **state)
     refuse(LEAST "before_start: {exec: []}\n", "3:22: before_start.exec: ");
     refuse(LEAST "before_stop: {exec: [a, \"${x}\"]}\n", "3:26: unknown variable");
     refuse(LEAST "restart: {unhealthy: 10}\n", "3:22: restart.unhealthy: ");
+    refuse(LEAST "secret: {}\n", "3:1: unknown key secret; did you mean secrets?");
     refuse(LEAST "replicas: 3\n", "3:1: unknown key replicas; a service has: service, count, run");
     refuse(LEAST "check: {exec: [x], evry: 1s}\n",
            "3:20: unknown key check.evry; did you mean every?");
