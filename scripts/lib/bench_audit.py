@@ -79,16 +79,24 @@ def writing(rows: Rows, cluster: Cluster, rounds: int) -> None:
     peer.kith("stop", "idle")
     connection = http.client.HTTPConnection(peer.addr, PORT, timeout=30)
     command = rows.row("audit log on", "a command", "ms", COST, versus="audit log off")
-    rate = rows.row("audit log on", "register, 100 clients", "/s", versus="audit log off")
     for turn in range(TURNS * rounds):
         for state in ("on", "off") if turn % 2 else ("off", "on"):
             peer.kith("audit", state)
             (command.kith_values if state == "on" else command.peer_values).append(statistics.median(commands_ms(peer, connection)))
     connection.close()
-    for state in ("on", "off", "off", "on") * rounds:
-        peer.kith("audit", state)
-        (rate.kith_values if state == "on" else rate.peer_values).append(bench_register.run("kith", peer.socket, 100, 1)["per_s"])
     peer.kith("audit", "verify", timeout=120)
+
+
+def registering(rows: Rows, rounds: int) -> None:
+    """A new daemon for each turn, since one takes 262,144 registrations at most."""
+    rate = rows.row("audit log on", "register, 100 clients", "/s", versus="audit log off")
+    for state in ("on", "off") * rounds:
+        with Cluster(1, net="127.0.211") as cluster:
+            peer = cluster.start().peers[0]
+            cluster.wait_alive(60)
+            peer.kith("audit", state)
+            (rate.kith_values if state == "on" else rate.peer_values).append(bench_register.run("kith", peer.socket, 100, 1)["per_s"])
+            peer.kith("audit", "verify", timeout=120)
 
 
 def audit(rows: Rows, rounds: int) -> None:
@@ -96,3 +104,4 @@ def audit(rows: Rows, rounds: int) -> None:
         cluster.start().wait_alive(60)
         writing(rows, cluster, rounds)
         verifying(rows, cluster, rounds)
+    registering(rows, rounds)
