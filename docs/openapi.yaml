@@ -4042,6 +4042,7 @@ components:
           - {$ref: '#/components/schemas/Ulid'}
           - {type: 'null'}
         depends: {type: array, items: {$ref: '#/components/schemas/Ulid'}}
+        trace: {type: string, description: 'the trace id of its traceparent, where it had one'}
         args:
           type: object
           additionalProperties: {type: string}
@@ -4453,6 +4454,7 @@ components:
             type: [string, 'null']
             description: null where it is no text
           payload_base64: {type: string, description: where it is no text}
+          trace: {type: string, description: 'the trace id of its traceparent, where it had one'}
         required: [at, topic, origin, origin_name, seq, priority, latency_ms, payload]
         additionalProperties: false
       - type: object

@@ -389,6 +389,11 @@ struct client_seen client_seen(const struct kith_client *c)
     return c->seen;
 }
 
+void client_trace(struct kith_client *c, const struct ulid *id)
+{
+    c->envelope.trace = *id;
+}
+
 static void keep_story(struct kith_client *c)
 {
     c->seen.state = link_state(c->link);

@@ -26,5 +26,7 @@ struct client_seen {
 struct kith_client;
 
 struct client_seen client_seen(const struct kith_client *client);
+/* Its requests belong to this trace from now on; zero: to none. */
+void client_trace(struct kith_client *client, const struct ulid *id);
 
 #endif

@@ -81,6 +81,7 @@ void caller_post(struct caller *c, const char *function, const char *text, uint6
     if (left_us > BUS_USUAL_MS * KITH_MS || left_us < (BUS_USUAL_MS - 1000) * KITH_MS)
         buf_printf(&c->headers, BUS_TIMEOUT ": %lld\r\n",
                    (long long)(left_us > 0 ? left_us / KITH_MS : 0));
+    bus_trace_write(&c->headers, ask_trace());
     nats_post(c->bus.nats,
               (struct nats_message){.subject = bytes_str(function),
                                     .headers = buf_bytes(&c->headers),

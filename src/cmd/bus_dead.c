@@ -318,6 +318,8 @@ int bus_queue_retry(struct kith *k)
     if (status == KITH_DONE)
         status = bus_open_roaming(&b, k, /* turn= */ 0);
     if (status == KITH_DONE)
+        status = bus_announce(&b, BUS_CHANGE_KIND_QUEUE_RETRY);
+    if (status == KITH_DONE)
         status = retry_all(&b, &t, name, &done);
     if (status == KITH_DONE && !done)
         status = check_known(&b, name);

@@ -30,6 +30,7 @@ struct job {
     struct known_function *function;
     json_t *arguments;
     char *reply;
+    struct traceparent trace;
     kith_time tell_us, until_us;
     bool runs, late;
     struct program program;
@@ -103,6 +104,10 @@ static int start(struct worker *w, struct job *j)
     snprintf(ms, sizeof(ms), "%" PRId64, ask_wall_ms() + (j->until_us - ask_now()) / KITH_MS);
     setenv("KITH_FUNCTION", name, 1);
     setenv("KITH_DEADLINE", ms, 1);
+    if (j->trace.s[0])
+        setenv(TRACEPARENT_VARIABLE, j->trace.s, 1);
+    else
+        unsetenv(TRACEPARENT_VARIABLE);
     int r = program_start(&j->program, w->argv, environ, bytes_str(text));
 
     free(text);
@@ -252,8 +257,11 @@ static void take_call(struct worker *w, const struct nats_frame *f)
         json_decref(arguments);
         mem_free(reply);
     } else {
-        w->jobs[w->jobs_n++] = (struct job){
-            .function = function, .arguments = arguments, .reply = reply, .until_us = until(f)};
+        w->jobs[w->jobs_n++] = (struct job){.function = function,
+                                            .arguments = arguments,
+                                            .reply = reply,
+                                            .trace = bus_trace_read(f),
+                                            .until_us = until(f)};
         tell(w, &w->jobs[w->jobs_n - 1], ask_now()); /* before anything can go wrong */
     }
     buf_deinit(&why);

@@ -155,6 +155,16 @@ int bus_do(struct bus_link *b, const char *what, const char *name, json_t *body)
     return done ? KITH_DONE : KITH_FAILED;
 }
 
+int bus_announce(struct bus_link *b, enum bus_change_kind kind)
+{
+    struct bus_change request = {.kind = kind, .name = bytes_str(kith_word(b->k, 0))};
+    int status = KITH_DONE;
+
+    if (!getenv("KITH_MESSAGES")) /* with a folder of keys there may be no peer */
+        (void)ask(b->k, WIRE_BUS_CHANGE, &request, WIRE_DONE, &status);
+    return status;
+}
+
 /* ---- messages ---- */
 
 bool bus_is_for_nobody(struct bus_link *b, struct nats_message m)
@@ -290,6 +300,21 @@ void bus_headers_copy(struct buf *out, struct bytes lines)
             buf_append(out, line.data, line.len);
         lines = bytes_of(lines.data + len, lines.len - len);
     }
+}
+
+void bus_trace_write(struct buf *headers, struct traceparent trace)
+{
+    if (trace.s[0])
+        buf_printf(headers, "traceparent: %s\r\n", trace.s);
+}
+
+/* Clients that keep headers as Go's HTTP does write it with a capital. */
+struct traceparent bus_trace_read(const struct nats_frame *f)
+{
+    struct bytes lines = nats_frame_lines(f->headers);
+    struct bytes value = nats_frame_header(lines, "traceparent");
+
+    return traceparent_read(value.len ? value : nats_frame_header(lines, "Traceparent"));
 }
 
 static void read_stored(struct bus_stored *ret, const json_t *answer, struct arena *mem)

@@ -182,6 +182,8 @@ static int make(struct kith *k, bool queue, int (*rest)(struct bus_link *b, bool
     if (status == KITH_DONE && bus_growing_told(&b, bytes_str(kith_word(k, 0))))
         status = KITH_FAILED; /* it would be in the way of the one that comes back */
     if (status == KITH_DONE)
+        status = bus_announce(&b, queue ? BUS_CHANGE_KIND_QUEUE_NEW : BUS_CHANGE_KIND_STREAM_NEW);
+    if (status == KITH_DONE)
         status = create(&b, queue, subjects, &ranked);
     if (status == KITH_DONE && rest)
         status = rest(&b, ranked);

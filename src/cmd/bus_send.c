@@ -278,6 +278,7 @@ int bus_send(struct kith *k)
         buf_printf(&to.id, BYTES_FMT " %s", BYTES_ARG(buf_bytes(&to.subject)), id);
         id = buf_cstr(&to.id);
     }
+    bus_trace_write(&to.headers, ask_trace());
     if (status == KITH_DONE && args_has(&k->args, FLAG_LINES))
         status = send_lines(&b, &to);
     else if (status == KITH_DONE && text && strcmp(text, "-") == 0)

@@ -302,6 +302,8 @@ int bus_remove(struct kith *k)
         if (info && bus_is_queue(info) != queue)
             status = kith_failed("%s is a %s: `kith %s rm %s`", name, queue ? "stream" : "queue",
                                  queue ? "stream" : "queue", name);
+        else if (info)
+            status = bus_announce(&b, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM);
         json_decref(info);
         snprintf(what, sizeof(what), "STREAM.DELETE.%s", name);
         json_t *gone = info && status == KITH_DONE ? bus_try(&b, what, NULL, &refusal) : NULL;

@@ -144,6 +144,7 @@ static void post(struct bus_link *b, const struct topic_delivery *d)
     for (size_t i = 0; i < d->topic.len; i++)
         buf_byte(&subject, d->topic.data[i] == '/' ? '.' : d->topic.data[i]);
     buf_printf(&headers, FROM_KITH ": " BYTES_FMT "\r\n", BYTES_ARG(d->origin_name));
+    bus_trace_write(&headers, traceparent_of(&d->trace));
     if (subject_ok(buf_bytes(&subject)))
         nats_post(b->nats,
                   (struct nats_message){.subject = buf_bytes(&subject),
@@ -213,18 +214,22 @@ static int pass_to_bus(struct kith *k, struct bus_link *b)
 
 /* ---- from the bus ---- */
 
-struct inward { /* messages of one topic that go to the peer at once */
+struct inward { /* messages of one topic and trace that go to the peer at once */
     struct kith *k;
     struct arena mem;
     struct bytes topic, payloads[TOGETHER];
+    struct ulid trace;
     uint32_t n;
     size_t bytes;
 };
 
 static int publish(struct inward *w)
 {
-    struct publish request = {
-        .topic = w->topic, .payloads = w->payloads, .payloads_n = w->n, .bus = true};
+    struct publish request = {.topic = w->topic,
+                              .payloads = w->payloads,
+                              .payloads_n = w->n,
+                              .bus = true,
+                              .trace = w->trace};
     int status = KITH_DONE;
     const struct published *says =
         w->n ? ask(w->k, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status) : NULL;
@@ -240,6 +245,7 @@ static int publish(struct inward *w)
 
 static int take_from_bus(struct inward *w, const struct nats_frame *f)
 {
+    struct ulid trace = traceparent_id(bytes_str(bus_trace_read(f).s));
     int status = KITH_DONE;
 
     if (nats_frame_header(nats_frame_lines(f->headers), FROM_KITH).len)
@@ -253,8 +259,9 @@ static int take_from_bus(struct inward *w, const struct nats_frame *f)
         return status;
     }
     if (w->n == TOGETHER || w->bytes + f->payload.len > BYTES_MAX ||
-        (w->n && !bytes_equal(w->topic, f->subject)))
+        (w->n && !(bytes_equal(w->topic, f->subject) && ulid_equal(&w->trace, &trace))))
         status = publish(w);
+    w->trace = trace;
     if (!w->n)
         w->topic = arena_bytes(&w->mem, f->subject);
     w->payloads[w->n++] = arena_bytes(&w->mem, f->payload);

@@ -7,10 +7,12 @@
  * A queue is a stream whose messages go once they are acknowledged, with one consumer, BUS_WORKERS, that all workers
  * share. Functions return the exit status, and have said what went wrong.
  */
+#include "base/traceparent.h"
 #include "cmd/bus_holder.h"
 #include "cmd/kith.h"
 #include "cmd/nats.h"
 #include "control/bus/bus_service.h" /* BUS_ADVISORIES */
+#include "wire/gen/audit.h"
 
 #include <jansson.h>
 
@@ -147,6 +149,11 @@ bool bus_has_priorities(const json_t *info); /* by what JetStream says of a stre
 
 /* Appends headers that are the message's own: without those of servers, and of a former death. */
 void bus_headers_copy(struct buf *out, struct bytes lines);
+/* Appends the header that passes a trace on, if there is one; and the trace that a message is a part of. */
+void bus_trace_write(struct buf *headers, struct traceparent trace);
+struct traceparent bus_trace_read(const struct nats_frame *f);
+/* Before the stream or queue that the verb names is changed: has the peer write that into its audit log. */
+int bus_announce(struct bus_link *b, enum bus_change_kind kind);
 /* 3 where there are three servers. */
 int bus_replicas(const struct bus_link *b);
 

@@ -2,6 +2,7 @@
 
 #include "cmd/kith_suggest.h"
 
+#include "client/client_seen.h"
 #include "cmd/kith_earlier.h"
 #include "cmd/kith_folder.h"
 #include "cmd/kith_login.h"
@@ -9,6 +10,7 @@
 #include "store/identity.h"
 #include "wire/frame.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -41,6 +43,13 @@ struct ulid ask_fresh_id(void)
     return identity_fresh_id(ask_wall_ms());
 }
 
+struct traceparent ask_trace(void)
+{
+    const char *value = getenv(TRACEPARENT_VARIABLE);
+
+    return traceparent_read(bytes_str(value ? value : ""));
+}
+
 int ask_timeout_ms(const struct kith *k, int otherwise_ms)
 {
     if (!args_has(&k->args, FLAG_TIMEOUT))
@@ -66,6 +75,9 @@ static enum kith_client_result dial(struct kith *k, int timeout_ms)
             .token = login_read_token(k, &token) ? buf_cstr(&token) : NULL,
         },
         &r);
+    struct ulid trace = traceparent_id(bytes_str(ask_trace().s));
+
+    client_trace(k->client, &trace);
     keys_wipe(key.data, key.len);
     keys_wipe(token.data, token.len);
     buf_deinit(&key);

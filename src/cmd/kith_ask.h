@@ -6,6 +6,7 @@
  * asking twice does a thing once.
  */
 #include "base/time.h"
+#include "base/traceparent.h"
 #include "cmd/kith.h"
 
 /* A request's own time-out, unless --timeout says otherwise. */
@@ -53,6 +54,9 @@ int ask_timeout_ms(const struct kith *k, int otherwise_ms);
 
 /* What --ack and --wait converged ask for. KITH_DONE; KITH_USAGE: they are wrong, which has been said. */
 int ask_ack(const struct kith *k, struct ack *ret);
+
+/* The trace that this run of `kith` is a part of, by $TRACEPARENT. */
+struct traceparent ask_trace(void);
 
 /* A fresh id of a command. */
 struct ulid ask_fresh_id(void);

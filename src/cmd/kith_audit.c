@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "spec/units.h"
 #include "trust/audit_line.h"
+#include "trust/authority.h"
 #include "view/audit_fields.h"
 #include "view/safe.h"
 
@@ -24,6 +25,17 @@ static bool is_called(const struct member_info *m, const char *name)
 
     return bytes_equal_str(m->name, name) ||
            (ulid_parse(&id, bytes_str(name)) == 0 && ulid_equal(&id, &m->id));
+}
+
+static void warn_of_unseen(struct kith *k)
+{
+    struct ask_may question = {.need = {ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_NODE)}};
+    struct ask a = ask_once(k, WIRE_ASK_MAY, &question, ASK_TIMEOUT_MS);
+
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_MAY_TOLD &&
+        !((const struct may_told *)a.answer)->allowed)
+        kith_tell("your roles lack `see` on node:*, so hosts that you may not see are left out, "
+                  "with their logs and the heads that they hold");
 }
 
 int audit_hosts_ask(struct audit_hosts *ret, struct kith *k, const char *only)
@@ -55,6 +67,7 @@ int audit_hosts_ask(struct audit_hosts *ret, struct kith *k, const char *only)
     if (!ret->count)
         return kith_failed("you may see no host, so no log can be asked for: your roles need `see` "
                            "on node:* beside `read` on access");
+    warn_of_unseen(k);
     return found ? KITH_DONE
                  : kith_failed(
                        "\"%s\" is no host and no verb: see `kith members` and `kith help audit`",
@@ -306,10 +319,40 @@ int kith_audit(struct kith *k)
 
 /* ---- export ---- */
 
+struct export
+{
+    struct kith *k;
+    bool whole; /* nothing is filtered out, so the numbers of a host's lines follow each other */
+    struct ulid node; /* of the last line, */
+    uint64_t number;  /* and its number */
+    uint32_t gaps;
+};
+
+static void find_gaps(struct export *e, struct bytes lines)
+{
+    struct audit_line line;
+    struct ulid node;
+
+    for (struct bytes text; audit_line_next(&lines, &text);) {
+        if (!audit_line_read(&line, text) || ulid_parse(&node, line.node) != 0)
+            continue;
+        if (ulid_equal(&node, &e->node) && line.number != e->number + 1 && !e->gaps++)
+            (void)kith_failed("in the log of " BYTES_FMT
+                              " line %llu follows line %llu: see `kith audit verify`",
+                              BYTES_ARG(audit_line_text(&line, "host")),
+                              (unsigned long long)line.number, (unsigned long long)e->number);
+        e->node = node;
+        e->number = line.number;
+    }
+}
+
 static int print_lines(void *arg, struct bytes lines)
 {
-    struct kith *k = arg;
+    struct export *e = arg;
+    struct kith *k = e->k;
 
+    if (e->whole)
+        find_gaps(e, lines);
     if (isatty(STDOUT_FILENO))
         safe_lines(&k->out, lines);
     else
@@ -319,15 +362,18 @@ static int print_lines(void *arg, struct bytes lines)
 
 int kith_audit_export(struct kith *k)
 {
+    struct export e = {.k = k,
+                       .whole = !args_has(&k->args, FLAG_WHO) && !args_has(&k->args, FLAG_OBJECT) &&
+                                !args_has(&k->args, FLAG_SINCE)};
     struct audit_hosts hosts;
     uint32_t missing = 0;
     int status = audit_hosts_ask(&hosts, k, kith_word(k, 0));
 
     if (status == KITH_DONE)
         status = audit_read_all(k, &hosts, (struct get_audit){.part = AUDIT_PART_ALL}, print_lines,
-                                k, &missing);
+                                &e, &missing);
     mem_free(hosts.items);
-    return status || !missing ? status : KITH_FAILED;
+    return status || !(missing + e.gaps) ? status : KITH_FAILED;
 }
 
 /* ---- settings ---- */

@@ -88,7 +88,7 @@ static void end_log(struct verifier *v, const char *trouble)
     v->verdicts = mem_grow(v->verdicts, v->verdicts_n + 1, sizeof(*v->verdicts));
     v->verdicts[v->verdicts_n++] = *ret;
     audit_check_deinit(c);
-    *c = (struct audit_check){0};
+    *c = (struct audit_check){.since = c->since};
     *ret = (struct audit_verdict){0};
     v->reading = false;
 }
@@ -309,6 +309,12 @@ static int show(struct kith *k, const struct verifier *v)
 
     for (uint32_t i = 0; status == KITH_DONE && i < v->verdicts_n; i++)
         status = v->verdicts[i].good ? KITH_DONE : KITH_FAILED;
+    for (uint32_t i = 0; i < v->verdicts_n && !args_has(&k->args, FLAG_SINCE); i++) {
+        if (v->verdicts[i].bad_line) {
+            kith_tell("nothing behind a bad line is checked: --since begins at a later time");
+            break;
+        }
+    }
     return status;
 }
 
@@ -319,6 +325,10 @@ int kith_audit_verify(struct kith *k)
     struct stat st;
     bool offline =
         what && (heads || strchr(what, '/') || strcmp(what, "-") == 0 || stat(what, &st) == 0);
+    int64_t from_ms = ask_wall_ms() - k->args.number[FLAG_SINCE];
+
+    if (args_has(&k->args, FLAG_SINCE) && from_ms > 0)
+        v.check.since = audit_time_of(from_ms);
     int status = offline ? verify_path(&v, what, heads) : verify_cluster(&v, k, what);
 
     if (status == KITH_DONE)

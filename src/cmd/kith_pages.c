@@ -269,6 +269,7 @@ int kith_manual(struct kith *k)
     roff_item(out, "KITH_ADDR", "the peer to ask, as for -a");
     roff_item(out, "KITH_DIR", "the operator's folder, as for --dir");
     roff_item(out, "KITH_LOOKUP", "the folder of the lookup file, as for --lookup");
+    roff_item(out, "TRACEPARENT", "the W3C trace that commands, calls and messages belong to");
     roff_section(out, "SEE ALSO");
     buf_str(out, "\\fBkithd\\fR(8)\n");
     return kith_print(k);

@@ -98,9 +98,11 @@ static const struct verb verbs[] = {
      kith_audit_off},
     {"audit status", "", 0, 0, 0, "whether the audit log is on, and how much is kept", NULL,
      kith_audit_status},
-    {"audit verify", "[HOST | PATH [HEADS]]", 0, 2, 0, "name the first line that is not as it was",
+    {"audit verify", "[HOST | PATH [HEADS]]", 0, 2, F(SINCE),
+     "name the first line that is not as it was",
      "Of all hosts, or of one, against the signed heads that the others hold. With PATH no peer is asked: it is a data folder\n"
-     "or a file of `kith audit export` (- is standard input), and HEADS a file of `kith audit heads`. Exit status 0: all is good.\n",
+     "or a file of `kith audit export` (- is standard input), and HEADS a file of `kith audit heads`. Exit status 0: all is good.\n"
+     "With --since older lines are passed over, such as those before a break that you know of.\n",
      kith_audit_verify},
     {"audit export", "[HOST]", 0, 1, F(WHO) | F(OBJECT) | F(SINCE),
      "print the logs as JSON lines, host after host",

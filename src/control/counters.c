@@ -1,3 +1,4 @@
+#include "control/audit/audit.h"
 #include "control/control_internal.h"
 
 /* More than there are; checked below. */
@@ -30,6 +31,7 @@ void control_counters(const struct control *c, struct info *ret, struct arena *m
     count(ret, all, "needs_held_out", (int64_t)graph_held_count(c->context.catalog.graph));
     count(ret, all, "logs_under_way", c->reads.count);
     count(ret, all, "registrations_here", c->endpoints.registrations.here);
+    count(ret, all, "audit.waiting_bytes", (int64_t)c->context.audit->unfiled.len);
     count(ret, all, "keys.decisions", (int64_t)c->store.keeper.decisions);
     count(ret, all, "keys.refusals", (int64_t)c->store.keeper.refusals);
     count(ret, all, "keys.adoptions", (int64_t)c->store.keeper.adoptions);
@@ -39,6 +41,6 @@ void control_counters(const struct control *c, struct info *ret, struct arena *m
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN
 #define CONTROL_COUNT_ONE(field, name) +1
-    _Static_assert(10 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
+    _Static_assert(11 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
 #undef CONTROL_COUNT_ONE
 }

@@ -25,7 +25,7 @@ kith_control = static_library(
         'catalog/references.c', 'placement/slot_moves.c', 'requests/blame.c', 'requests/registry.c',
         'bus/bus_request.c', 'bus/bus_service.c', 'bus/bus_start.c',
         'secrets/keyring.c', 'secrets/sealing.c', 'secrets/secret_requests.c', 'host/unsealing.c', 'commands/vet_secrets.c',
-        'audit/audit.c', 'audit/audit_refusals.c', 'audit/outflow.c', 'audit/witness.c', 'access/recording.c', 'requests/audit_requests.c',
+        'audit/audit.c', 'audit/audit_refusals.c', 'audit/breaks.c', 'audit/outflow.c', 'audit/witness.c', 'access/recording.c', 'requests/audit_requests.c',
         'scaling/demand.c', 'scaling/resizing.c', 'scaling/scale_gaps.c', 'scaling/scale_policy.c', 'scaling/scaling.c', 'scaling/work.c',
         'healing/heal_alerts.c', 'healing/heal_flows.c', 'healing/heal_hosts.c', 'healing/heal_slots.c', 'healing/heal_plan.c', 'healing/heal_requests.c', 'healing/heal_steps.c', 'healing/healing.c', 'healing/reaching.c', 'healing/slot_watch.c',
         'requests/answer.c', 'requests/app_figures.c', 'requests/backup.c', 'requests/check_now.c', 'requests/data.c', 'requests/exec.c', 'requests/explain.c', 'requests/find_instance.c', 'requests/lines.c', 'requests/outlook.c', 'requests/figures.c', 'requests/jobs.c', 'requests/logs.c', 'requests/mesh_told.c', 'requests/reads.c',

@@ -5,7 +5,7 @@ kith_http = static_library(
     files(
         'access_log.c', 'allowed_hosts.c', 'answer.c', 'ask.c', 'cache.c', 'callers.c', 'directory.c', 'directory_read.c', 'event_list.c', 'exchange.c', 'feed.c', 'http.c',
         'json.c', 'jwt.c', 'login.c', 'member_same.c', 'messages.c', 'happenings.c', 'api_token.c', 'fingerprint.c', 'replies.c', 'rights.c', 'route.c', 'route_needs.c', 'server.c', 'server_head.c', 'server_listen.c', 'server_socket.c',
-        'server_stream.c', 'session.c', 'key_cache.c', 'show.c', 'http_stream.c', 'target.c', 'traceparent.c', 'tls.c',
+        'server_stream.c', 'session.c', 'key_cache.c', 'show.c', 'http_stream.c', 'target.c', 'tls.c',
     ),
     include_directories: kith_inc,
     implicit_include_directories: false,

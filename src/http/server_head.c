@@ -1,8 +1,8 @@
 /* What a request says before its body, and whether that can be answered at all. */
+#include "base/traceparent.h"
 #include "http/allowed_hosts.h"
 #include "http/server_internal.h"
 #include "http/session.h"
-#include "http/traceparent.h"
 #include "shell/listen.h"
 
 #include <gnutls/gnutls.h>

@@ -40,6 +40,7 @@ static int read_bool(struct reader *r, const struct wire_field *f, void *p, cons
     return 0;
 }
 
+/* Signed fields of requests are times, of which none is before 1970. */
 static int read_unsigned(struct reader *r, const struct wire_field *f, void *p, const json_t *value)
 {
     uint64_t number = 0;
@@ -50,7 +51,10 @@ static int read_unsigned(struct reader *r, const struct wire_field *f, void *p, 
         return refuse(r, f, "write a whole number");
     if (number > f->max_value)
         return refuse(r, f, "the number is too large");
-    wire_store(f, p, number);
+    if (f->type == WIRE_T_I64)
+        *(int64_t *)p = (int64_t)number;
+    else
+        wire_store(f, p, number);
     return 0;
 }
 
@@ -126,6 +130,7 @@ static int read_one(struct reader *r, const struct wire_field *f, void *p, const
     case WIRE_T_U16:
     case WIRE_T_U32:
     case WIRE_T_U64:
+    case WIRE_T_I64:
         return read_unsigned(r, f, p, value);
     default:
         return refuse(r, f, "this cannot be said in JSON");

@@ -27,6 +27,7 @@ static const char *const gauges[] = {
     "gossip.tombstones",
     "instances_here",
     "logs_under_way",
+    "audit.waiting_bytes",
     "needs_held_out",
     "outbox_effects",
     "registrations_here",

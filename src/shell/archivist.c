@@ -8,7 +8,10 @@ static void add(struct report *r, const char *folder, const struct effect_audit 
 {
     struct event_audited *ret = &r->event.audited;
     struct audit_head head;
-    int problem = audit_files_add(folder, e, clock_wall_us() / KITH_MS, &ret->kept_from);
+    struct audit_files_added added;
+    int problem = audit_files_add(folder, e, clock_wall_us() / KITH_MS, &added);
+    ret->kept_from = added.kept_from;
+    ret->astray = added.astray;
     ret->filing = true;
     if (problem != 0)
         ret->why = arena_bytes(&r->mem, bytes_str(strerror(-problem)));

@@ -33,6 +33,7 @@ static const struct {
     {"kith/certificate_left", FIGURE_UNIT_MS},
     {"kith/mesh_out", FIGURE_UNIT_COUNT},
     {"kith/ingress_certificate_bad", FIGURE_UNIT_COUNT},
+    {"kith/audit_unwritten", FIGURE_UNIT_COUNT},
     {"kith/cpu", FIGURE_UNIT_PERCENT},
     {"kith/memory", FIGURE_UNIT_BYTES},
     {"instance/*/*/restarts", FIGURE_UNIT_COUNT},
@@ -50,16 +51,18 @@ static const struct {
     {"service/*/wanted", FIGURE_UNIT_COUNT},
     {"service/*/trial_withdrawn", FIGURE_UNIT_COUNT},
     {"member/*/gone", FIGURE_UNIT_COUNT},
+    {"member/*/audit_broken", FIGURE_UNIT_COUNT},
     {"realm/*/behind", FIGURE_UNIT_MS},
 };
 #define KNOWN (sizeof(known) / sizeof(known[0]))
 
 /* The history does not have these: nobody knows what they are usually like. */
 static const char *const not_kept[] = {
-    "host/disk_full_in",         "kith/unstored",     "kith/clock_off",
-    "kith/certificate_left",     "kith/mesh_out",     "kith/ingress_certificate_bad",
-    "service/*/missing",         "service/*/healthy", "service/*/wanted",
-    "service/*/trial_withdrawn", "member/*/gone",     "realm/*/behind"};
+    "host/disk_full_in",         "kith/unstored",        "kith/clock_off",
+    "kith/certificate_left",     "kith/mesh_out",        "kith/ingress_certificate_bad",
+    "service/*/missing",         "service/*/healthy",    "service/*/wanted",
+    "service/*/trial_withdrawn", "member/*/gone",        "realm/*/behind",
+    "kith/audit_unwritten",      "member/*/audit_broken"};
 
 /* ---- words ---- */
 

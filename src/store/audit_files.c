@@ -183,16 +183,20 @@ static int cut_torn_line(struct parts *p, struct part *part)
 }
 
 /* Leaves those that are not there yet. */
-static int skip_known(struct parts *p, struct bytes *lines)
+static int skip_known(struct parts *p, struct bytes *lines, uint64_t *ret_astray)
 {
     struct bytes rest = *lines, line;
-    struct audit_line last;
+    struct audit_line last, first;
     int r = last_of_all(p, &last);
 
     while (r == 0 && audit_line_next(&rest, &line)) {
         if (bytes_equal(line, last.text))
             *lines = rest;
     }
+    rest = *lines;
+    if (audit_line_next(&rest, &line) && audit_line_read(&first, line) &&
+        first.number != (r == 0 ? last.number + 1 : 1))
+        *ret_astray = first.number;
     return r < 0 ? r : 0;
 }
 
@@ -232,7 +236,8 @@ static int add_some(struct parts *p, struct bytes *lines, const struct effect_au
     return file_append(path_of(p, part), all, 0600);
 }
 
-static int add_lines(struct parts *p, const struct effect_audit *e, int64_t wall_ms)
+static int add_lines(struct parts *p, const struct effect_audit *e, int64_t wall_ms,
+                     uint64_t *ret_astray)
 {
     struct bytes lines = e->lines;
     int r =
@@ -241,7 +246,7 @@ static int add_lines(struct parts *p, const struct effect_audit *e, int64_t wall
     if (r == 0 && !p->count)
         r = file_sync_folder_of(p->folder);
     if (r == 0)
-        r = skip_known(p, &lines);
+        r = skip_known(p, &lines, ret_astray);
     while (r == 0 && lines.len)
         r = add_some(p, &lines, e, wall_ms);
     buf_reset(&p->path);
@@ -283,16 +288,18 @@ static uint64_t first_to_keep(struct parts *p, const struct effect_audit *e, int
 }
 
 int audit_files_add(const char *folder, const struct effect_audit *e, int64_t wall_ms,
-                    uint64_t *ret_kept_from)
+                    struct audit_files_added *ret)
 {
     struct parts p;
+    uint64_t astray = 0;
     int r = parts_init(&p, folder);
 
     if (r == 0 && e->lines.len)
-        r = add_lines(&p, e, wall_ms);
+        r = add_lines(&p, e, wall_ms, &astray);
     if (r == 0)
         r = remove_before(&p, e->kept_from);
-    *ret_kept_from = r == 0 ? first_to_keep(&p, e, wall_ms) : 0;
+    *ret = r == 0 ? (struct audit_files_added){first_to_keep(&p, e, wall_ms), astray}
+                  : (struct audit_files_added){0};
     parts_deinit(&p);
     return r;
 }

@@ -21,12 +21,16 @@
 #define AUDIT_FILES_PAGE (512u << 10) /* bytes that are read at once */
 #define AUDIT_FILES_SCAN (64u << 20)  /* and that are looked through for one page */
 
-/*
- * Adds the lines, synced, and the head; then removes the files before e->kept_from. 0 or -errno. *ret_kept_from is the
- * first line that is to be kept when some files are too old or too many, else 0: they stay until a line says so.
- */
+struct audit_files_added { /* both are 0 when there is nothing to say, and after a failure */
+    /* The first line that is to be kept, when some files are too old or too many: they stay until a line says so. */
+    uint64_t kept_from;
+    uint64_t
+        astray; /* the first one that was added, when it does not follow the last one there was */
+};
+
+/* Adds the lines, synced, and the head; then removes the files before e->kept_from. 0 or -errno. */
 int audit_files_add(const char *folder, const struct effect_audit *e, int64_t wall_ms,
-                    uint64_t *ret_kept_from);
+                    struct audit_files_added *ret);
 
 /* Appends the last whole line; nothing when there is none. 0 or -errno. */
 int audit_files_last(struct buf *ret, const char *folder);

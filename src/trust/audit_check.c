@@ -10,8 +10,15 @@ void audit_check_deinit(struct audit_check *c)
     buf_deinit(&c->why);
 }
 
+static bool is_too_early(const struct audit_check *c, struct bytes time)
+{
+    return bytes_compare(time, bytes_str(c->since.s)) < 0;
+}
+
 void audit_check_hold(struct audit_check *c, const struct audit_head *head)
 {
+    if (is_too_early(c, bytes_str(head->time.s)))
+        return;
     uint32_t at = c->held_n++;
 
     c->held = mem_grow(c->held, c->held_n, sizeof(*c->held));
@@ -146,11 +153,29 @@ static void check_next(struct audit_check *c, const struct audit_line *line)
         check_head_line(c, line);
 }
 
+/* False: this is the first line to be checked, or a later one. */
+static bool pass_over(struct audit_check *c, struct bytes text)
+{
+    struct audit_line line;
+
+    if (!c->since.s[0] || (c->first && !c->passes))
+        return false;
+    if (!audit_line_read(&line, text))
+        return true; /* if it is a late one, the next does not follow */
+    c->passes = is_too_early(c, line.time);
+    if (c->passes) {
+        c->passed = true;
+        c->first = line.number;
+        c->end = audit_line_chain(&line);
+    }
+    return c->passes;
+}
+
 void audit_check_line(struct audit_check *c, struct bytes text)
 {
     struct audit_line line;
 
-    if (c->bad)
+    if (c->bad || pass_over(c, text))
         return;
     if (!audit_line_read(&line, text)) {
         c->unreadable++;
@@ -175,6 +200,8 @@ void audit_check_end(struct audit_check *c)
 {
     uint64_t due = c->kept_from ? c->kept_from : 1;
 
+    if (c->passes)
+        check_held(c);
     blame_break(c, /* hash= */ NULL);
     if (!c->first && c->unreadable)
         blame(c, 1, "was changed: it cannot be read");
@@ -182,7 +209,7 @@ void audit_check_end(struct audit_check *c)
         blame(c, c->end.number + 1,
               "is missing: the log was cut off, for line %llu was signed at %s",
               NUMBER(c->held[c->held_n - 1].of.number), c->held[c->held_n - 1].time.s);
-    if (c->first > due)
+    if (c->first > due && !c->passed)
         blame(c, due,
               "is missing: the log begins with line %llu, and no rotation has removed "
               "those before",

@@ -8,10 +8,14 @@
  *                      Heads only say that some line since the last good one differs: the first of those is named
  *   cut off            at the end, by a head that is held elsewhere; at the beginning, by the last line `rotate`
  *   signed again       by a head that is later than one of a later line
+ *
+ * With `since` the check begins at the last line before that time, so that what follows a known break is checked.
  */
 #include "trust/audit_head.h"
 
 struct audit_check {         /* a zeroed one is valid */
+    struct audit_time since; /* set before all else; empty: from the beginning */
+    bool passes, passed;     /* lines before then: it is still among them; there were some */
     struct audit_head *held; /* elsewhere, by number */
     uint32_t held_n, held_at;
     struct audit_chain end;

@@ -356,6 +356,7 @@ static enum authority_verb verb_of_rest(enum wire_kind kind)
     case WIRE_REVOKE_TOKEN:
     case WIRE_PUT_LOGIN:
     case WIRE_PUT_AUDIT_SETTINGS:
+    case WIRE_BUS_CHANGE:
         return AUTHORITY_CHANGE;
     default:
         return is_question(kind) ? AUTHORITY_READ : AUTHORITY_NOTHING;

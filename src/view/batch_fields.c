@@ -35,6 +35,7 @@ static const struct column command_items[] = {
     {.name = "at", .title = "AT", .field = "at_ms", .as = COLUMN_TIME},
     {.name = "cause", .title = "CAUSE", .wide = true, .field = "cause"},
     {.name = "depends", .field = "depends"},
+    {.name = "trace", .field = "trace", .as = COLUMN_TRACE},
     {.name = "args", .title = "ARGS", .field = "args", .as = COLUMN_MAP},
     {.name = "steps", .field = "steps", .as = COLUMN_ROWS, .rows = &part_columns},
     {.name = "history", .field = "history", .as = COLUMN_ROWS, .rows = &step_columns},

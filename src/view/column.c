@@ -1,5 +1,6 @@
 #include "view/column.h"
 
+#include "base/traceparent.h"
 #include "view/rfc3339.h"
 #include "view/safe.h"
 
@@ -179,6 +180,8 @@ json_t *column_value(const struct column *c, const struct wire_struct *type, con
     case COLUMN_HEX:
         snprintf(text, sizeof(text), "%016" PRIx64, wire_load(f, p));
         return json_string(text);
+    case COLUMN_TRACE:
+        return ulid_is_zero(p) ? NULL : json_string(traceparent_id_text(p).s);
     case COLUMN_MAP:
         return from_pairs(f, item);
     case COLUMN_ROWS:

@@ -14,6 +14,7 @@ enum column_as {
     COLUMN_TIME,     /* ms since 1970 -> RFC 3339; null for 0 */
     COLUMN_US_AS_MS, /* microseconds -> milliseconds with a fraction; null for 0 */
     COLUMN_HEX,      /* a number that is a hash */
+    COLUMN_TRACE,    /* a trace id as W3C writes it; left out when there is none */
     COLUMN_MAP,      /* a list of structs with two fields -> object, first field: second field */
     COLUMN_ROWS,     /* a list of structs, each by the columns of .rows; not in tables */
     COLUMN_MADE,     /* by .make */

@@ -293,6 +293,7 @@ static const struct column delivery_items[] = {
      .width = 10,
      .field = "latency_us",
      .as = COLUMN_US_AS_MS},
+    {.name = "trace", .field = "trace", .as = COLUMN_TRACE},
     {.name = "payload", .as = COLUMN_MADE, .make = delivery_text},
     {.name = "payload_base64", .as = COLUMN_MADE, .make = delivery_base64},
     {.title = "PAYLOAD", .as = COLUMN_MADE, .make = delivery_shown},

@@ -168,7 +168,7 @@ static const struct wire_field event_audited_fields[] = {
     TABLE_FIELD(event_audited, 1, filing, BOOL),   TABLE_FIELD(event_audited, 2, filed, U64),
     TABLE_FIELD(event_audited, 3, kept_from, U64), TABLE_FIELD(event_audited, 4, why, STR),
     TABLE_FIELD(event_audited, 5, request, U64),   TABLE_FIELD(event_audited, 6, answer, BYTES),
-    TABLE_FIELD(event_audited, 7, unread, STR),
+    TABLE_FIELD(event_audited, 7, unread, STR),    TABLE_FIELD(event_audited, 8, astray, U64),
 };
 TABLE(event_audited);
 

@@ -224,6 +224,7 @@ struct event_audited {
     bool filing;         /* the effect had a head */
     uint64_t filed;      /* the lines up to this one are in the files; 0: it had none, or see why */
     uint64_t kept_from;  /* files before this line are too old or too many; 0: none is */
+    uint64_t astray;     /* this line does not follow the one before it in the files; 0: all do */
     struct bytes why;    /* not empty: the files could not be written */
     uint64_t request;    /* as in the effect */
     struct bytes answer; /* struct audit_page, encoded, */

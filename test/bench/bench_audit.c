@@ -47,7 +47,7 @@ static void sign(struct buf *ret, const struct audit_chain *chain, int64_t at_ms
 
 int main(int argc, char **argv)
 {
-    uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : 0, kept_from;
+    uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : 0;
     uint64_t changed = argc > 3 ? strtoull(argv[3], NULL, 10) : 0;
     struct buf lines = {0}, note = {0};
     struct audit_chain chain = {0};
@@ -81,7 +81,7 @@ int main(int argc, char **argv)
                                   &(struct effect_audit){.lines = buf_bytes(&lines),
                                                          .head = buf_bytes(&note),
                                                          .size_bytes = UINT64_C(1) << 30},
-                                  at_ms, &kept_from);
+                                  at_ms, &(struct audit_files_added){0});
         buf_reset(&lines);
     }
     if (problem)

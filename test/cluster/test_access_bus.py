@@ -1,14 +1,17 @@
 #!/usr/bin/python3
 """A token on the message bus, with a real server: it may what its roles say, and no longer than they say so."""
+import http.client
 import json
 import os
 import subprocess
 import sys
+from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched, for_services  # noqa: E402
 from nats import Nats, Refused  # noqa: E402
+from web import PORT  # noqa: E402
 
 # As Kith would write it, ten seconds later.
 SERVICES = """
@@ -28,6 +31,13 @@ files:
   accounts.conf: {text: "${messages.accounts}", reload: HUP}
   server.pem: "${messages.certificate}"
 """
+TRACED = """
+service: traced
+run: {function: [sh, -c, 'echo "\\"$TRACEPARENT\\""']}
+functions: {traced.parent: {}}
+"""
+TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
+PARENT = "00-%s-00f067aa0ba902b7-00" % TRACE
 RULES = [{"may": "write", "on": "topic:orders.*"}, {"deny": "topic:orders.cards.*"}, {"may": "read", "on": "stream:shop-*"},
          {"may": "write", "on": "topic:tools*"}]
 
@@ -106,8 +116,42 @@ def an_admins_token_does_all(cluster):
     cluster.peers[0].kith("bridge", "new", "us")
     status, said = ada(cluster, "bridge", "export", "us", "--streams", "bank")
     expect(said, (status, "warning" in said), (0, False))
+    cluster.peers[0].kith("audit", "on")
     expect("a new stream", ada(cluster, "stream", "new", "mine")[0], 0)
+    cluster.peers[0].kith("stream", "rm", "mine")
+    expect("who did that", [(e["verb"], e["who"]) for e in cluster.peers[0].ask("audit", "--object", "stream:mine") if e["object"] != "*"],
+           [("stream_new", "boss"), ("stream_rm", "local")])
     cluster.token = ada_token
+
+
+def post(peer, path):
+    connection = http.client.HTTPConnection(peer.addr, PORT, timeout=30)
+    try:
+        connection.request("POST", "/api/v1" + path, "x", {"X-Consul-Token": read(peer.data, "http.token"), "traceparent": PARENT})
+        return connection.getresponse().status
+    finally:
+        connection.close()
+
+
+def a_trace_is_passed_on(cluster):
+    """From HTTP and from $TRACEPARENT: in commands, calls and messages."""
+    peer = cluster.peers[0]
+    with mock.patch.dict(os.environ, TRACEPARENT=PARENT):
+        peer.kith("apply", write(cluster, "traced.yaml", TRACED))
+        peer.kith("send", "bank.traced", "x")
+        wait("a call", lambda: peer.kith("call", "traced.parent", check=False).stdout == '"%s"\n' % PARENT, 60)
+    expect("the next call, without one", peer.kith("call", "traced.parent"), '""\n')
+    letters = [json.loads(line) for line in peer.kith("-o", "json", "receive", "bank").splitlines()]
+    expect("the message", [m["headers"].get("traceparent") for m in letters if m["subject"] == "bank.traced"], [PARENT])
+    expect("the commands", sorted(c["kind"] for c in peer.ask("commands") if c.get("trace") == TRACE), ["apply"])
+    heard = os.path.join(cluster.folder, "heard")
+    with open(heard, "w", encoding="utf-8") as out:
+        listener = subprocess.Popen([cluster.program("kith"), "-a", peer.socket, "-o", "json", "subscribe", "news"], stdout=out)
+    try:
+        wait("a topic's message", lambda: post(peer, "/topics/news") < 300 and '"trace":"%s"' % TRACE in read(heard).replace(" ", ""), 60)
+    finally:
+        listener.terminate()
+        listener.wait(30)
 
 
 def the_servers_hold_any_client_to_them(cluster):
@@ -157,7 +201,7 @@ def main():
         put_role(cluster, RULES)
         cluster.token = peer.kith("token", "create", "ada", "--role", "shop").strip()
         os.mkdir(os.path.join(cluster.folder, "ada"))
-        return story(*on(cluster, the_verbs_of_kith_have_its_rights, an_admins_token_does_all,
+        return story(*on(cluster, the_verbs_of_kith_have_its_rights, an_admins_token_does_all, a_trace_is_passed_on,
                          the_servers_hold_any_client_to_them, rights_end_for_connections_that_stand))
 
 

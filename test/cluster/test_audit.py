@@ -5,7 +5,9 @@ import hashlib
 import http.client
 import json
 import os
+import shutil
 import sys
+import time
 from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
@@ -65,10 +67,16 @@ def every_door_has_its_line(cluster):
     expect("the lines of that key", [e["object"] for e in b.ask("audit", "--who", key)], ["secret:password"])
     page = json.loads(ask(b, "GET", "/api/v1/audit?node=%s&object=token:bob" % a.name, ada)[1])
     expect("a's lines by b's HTTP", ([e["verb"] for e in page["lines"]], page["next"]), (["put_token"], None))
+    for ms, some in ((1, True), (2 ** 45, False)):
+        expect("lines since %d" % ms, bool(json.loads(ask(b, "GET", "/api/v1/audit?since_ms=%d" % ms, ada)[1])["lines"]), some)
     a.kith("role", "apply", write(cluster, "role.yaml", 'role: shop\nrules: [{may: see, on: cluster}, {may: run, on: "service:shop-*"}]\n'))
     with mock.patch.dict(os.environ, KITH_TOKEN=a.kith("token", "create", "eve", "--role", "shop").strip()):
         a.kith("apply", write(cluster, "bank.yaml", "service: bank\nrun: {exec: [/bin/true]}\npriority: 1\n"), check=False)
     expect("an apply asks for nothing else", [e["verb"] for e in a.ask("audit", "--who", "eve")], ["apply"])
+    half = 'role: half\nrules: [{may: read, on: access}, {may: see, on: "node:%s"}]\n' % a.name
+    a.kith("role", "apply", write(cluster, "role.yaml", half))
+    with mock.patch.dict(os.environ, KITH_TOKEN=a.kith("token", "create", "hal", "--role", "half").strip()):
+        expect("who sees one host is told so", "are left out" in a.kith("audit", "verify", check=False).stderr, True)
     exported = b.kith("audit", "export")
     expect("what no line may have", [text for text in (VALUE, ada, bob) if text in exported], [])
 
@@ -113,10 +121,35 @@ def what_was_answered_outlives_a_crash(cluster):
     wait("it is named", lambda: verdicts(a) == {a.name: "good", b.name: changed}, 60)
 
 
+def a_folder_that_was_put_back_is_an_alert(cluster):
+    """b's data folder is put back from a copy: a says so unasked, and the lines after the break can be verified"""
+    a, b = cluster.peers
+    expect("events after crashes", "audit-broken" in a.kith("events"), False)
+    b.kill()
+    shutil.copytree(b.data, b.data + ".copy", ignore=shutil.ignore_patterns("*.sock"))
+    held = heads_of(a, b)
+    b.start()
+    wait("a write", lambda: b.kith("flag", "set", "lost", "true", check=False).returncode == 0, 60)
+    wait("a holds a head of it", lambda: heads_of(a, b) != held, 90)
+    b.kill()
+    shutil.rmtree(b.data)
+    os.rename(b.data + ".copy", b.data)
+    begin = time.monotonic()
+    b.start()
+    wait("the alert", lambda: [x["subject"] for x in a.ask("alerts") if x["rule"] == "audit-broken"] == [b.name], 120)
+    expect("the lines since", verdicts(a, b.name, "--since", "%dms" % (1000 * (time.monotonic() - begin) - 1000))[b.name], "good")
+
+
+def heads_of(holder, peer):
+    with open(os.path.join(holder.data, "http.token"), encoding="utf-8") as file:
+        return ask(holder, "GET", "/api/v1/audit/heads?of=" + peer.name, file.read().strip())[1]
+
+
 def main():
     with Cluster(2, net="127.0.210") as cluster:
         cluster.start().wait_alive(60)
-        return story(*on(cluster, every_door_has_its_line, an_export_is_verified_without_a_peer, what_was_answered_outlives_a_crash))
+        slow = [a_folder_that_was_put_back_is_an_alert] if os.environ.get("KITH_WHOLE") else []
+        return story(*on(cluster, every_door_has_its_line, an_export_is_verified_without_a_peer, what_was_answered_outlives_a_crash, *slow))
 
 
 if __name__ == "__main__":

@@ -95,6 +95,7 @@ def mistakes(cluster):
 
 def processes(cluster):
     """Processes, their hooks, checks and commands get variables and files, also on a host that joins later."""
+    cluster.peers[0].kith("audit", "on", "--all")
     set_secret(cluster, "password", PASSWORD + b"\n")
     set_secret(cluster, "key", KEY)
     cluster.peers[1].start()
@@ -159,7 +160,7 @@ def pages(peer):
 
 def answers(peer):
     for words in ("secret list", "service plain --file", "service plain -o yaml", "instances -o json", "commands -o json", "events -o json",
-                  "why plain", "conflicts", "info -o json"):
+                  "why plain", "audit export", "conflicts", "info -o json"):
         yield words, peer.kith(*words.split()).encode()
 
 
@@ -177,7 +178,8 @@ def nowhere_else(cluster):
             searched.add(os.path.basename(place))
             if any(form in content for form in forms):
                 raise Failed("a secret's value is in " + place)
-    expect("what was not searched", {"intent", "backup", "h1.log", "secrets", "plain", "file", "environ"} - searched, set())
+    due = {"intent", "backup", "h1.log", "secrets", "plain", "file", "environ", "0000000000000001.jsonl"}
+    expect("what was not searched", due - searched, set())
     expect("the frames that set them were seen", len(cluster.frames) > len(KEY), True)
     pid = [i["pid"] for i in peer.ask("instances", "plain") if i["node_name"] == peer.name][0]
     expect("the same search in the instance", [forms[0] in text for _, text in contents("/proc/%d/environ" % pid)], [True])

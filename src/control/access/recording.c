@@ -4,6 +4,7 @@
 #include "trust/access_text.h"
 #include "trust/bearer.h"
 #include "wire/frame.h"
+#include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/heal.h"
 
@@ -166,8 +167,30 @@ static void tell_change(struct telling *x, const struct change *request)
     x->to->entry.command = request->id;
     if (request->kind == COMMAND_KIND_SCALE)
         buf_printf(&x->detail, "to %u", (unsigned)request->count);
+    else if (request->kind == COMMAND_KIND_UNDO && !ulid_is_zero(&request->command))
+        buf_printf(&x->detail, "of the command %s", ulid_text(&request->command).s);
     else if (request->purge)
         buf_str(&x->detail, "with its data");
+}
+
+static void tell_batch(struct telling *x, const struct submit_batch *request)
+{
+    x->to->entry.command = request->id;
+    for (uint32_t i = 0; i < request->steps_n; i++) {
+        const struct change *change = request->steps[i].change;
+
+        buf_printf(&x->detail, "%s%s", i ? ", " : "",
+                   command_kind_name(change ? change->kind : COMMAND_KIND_APPLY));
+    }
+}
+
+/* It needs a right on everything, but is about one stream. */
+static void tell_bus_change(struct telling *x, const struct bus_change *request)
+{
+    x->to->entry.verb = bytes_str(bus_change_kind_name(request->kind));
+    x->to->objects_n = 0;
+    name(x, "stream", request->name);
+    x->to->needed_n = x->to->objects_n;
 }
 
 static void tell_keys(struct telling *x, const struct change_keys *request)
@@ -266,6 +289,12 @@ static bool tell(struct telling *x, enum wire_kind kind, const void *request)
         tell_change(x, request);
     else if (kind == WIRE_APPLY)
         x->to->entry.command = ((const struct apply *)request)->id;
+    else if (kind == WIRE_SUBMIT_BATCH)
+        tell_batch(x, request);
+    else if (kind == WIRE_MAINTAIN)
+        buf_str(&x->detail, ((const struct maintain *)request)->on ? "on" : "off");
+    else if (kind == WIRE_BUS_CHANGE)
+        tell_bus_change(x, request);
     else if (kind == WIRE_CHANGE_KEYS)
         tell_keys(x, request);
     else if (kind == WIRE_PUT_ROLES)
@@ -304,7 +333,8 @@ static bool describe(struct recording *r, const struct incoming *in)
     struct wire_error err;
     bool wanted = true;
 
-    if (!info || authority_verb_of(info->kind) == AUTHORITY_REGISTER)
+    if (!info ||
+        (authority_verb_of(info->kind) == AUTHORITY_REGISTER && info->kind != WIRE_MAINTAIN))
         return true; /* these are many, and their needs say all */
     void *request = arena_alloc(&r->mem, info->type->size);
 

@@ -358,6 +358,7 @@ static const struct line lines[] = {
     FREE(UNSUBSCRIBE),
     BY(GET_BUS, bus),
     BY(GET_BUS_KEY, bus_key),
+    ALL(BUS_CHANGE, RUN, ANY),
 
     FREE(GET_FLAGS),
     BY(PUT_FLAGS, put_flags),

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "control/alerts/heal_rows.h"
 #include "control/alerts/judge.h"
+#include "control/audit/audit.h"
 #include "control/catalog/realm_rows.h"
 #include "control/endpoints/mesh_trials.h"
 #include "control/placement/place.h"
@@ -13,11 +14,12 @@
 
 #define ONE             1000u /* counts are in thousandths */
 #define OF_SERVICE      5u    /* figures of each service */
-#define OF_DAEMON       4u
+#define OF_DAEMON       5u
 #define UNMENDED_MAX    64u
 #define SERIES_UNSTORED "kith/unstored"
 #define SERIES_CLOCK    "kith/clock_off"
 #define SERIES_MESH     "kith/mesh_out"
+#define SERIES_AUDIT    "kith/audit_unwritten"
 #define SERIES_INGRESS  "kith/ingress_certificate_bad"
 
 static const struct ulid cluster;
@@ -188,6 +190,20 @@ static void tell_members(struct gathering *g, const struct catalog *c)
     }
 }
 
+static void tell_breaks(struct gathering *g, const struct context *c, const struct turn *t)
+{
+    const struct breaks *all = &c->audit->breaks;
+
+    for (uint32_t i = 0; i < all->count && place_coordinates(&c->catalog, &cluster); i++) {
+        const struct member *m = members_get(c->catalog.members, &all->items[i].node);
+
+        if (m && m->row && breaks_is_recent(&all->items[i], t->wall_us))
+            tell(g,
+                 arena_printf(g->mem, "member/" BYTES_FMT "/audit_broken", BYTES_ARG(m->row->name)),
+                 ONE, FIGURE_UNIT_COUNT);
+    }
+}
+
 /* For how long the two clusters of a realm have not had the same. */
 static void tell_realms(struct gathering *g, const struct context *c, const struct turn *t)
 {
@@ -208,7 +224,7 @@ const struct figure *facts_now(const struct facts *f, const struct context *c, c
                                struct arena *mem, uint32_t *ret_n)
 {
     uint32_t measured = is_fresh(f, t) ? f->measured_n : 0;
-    size_t room = measured + OF_DAEMON + UNMENDED_MAX + REALMS_MAX +
+    size_t room = measured + OF_DAEMON + UNMENDED_MAX + REALMS_MAX + c->audit->breaks.count +
                   OF_SERVICE * (size_t)c->catalog.known + members_dead(c->catalog.members);
     struct gathering g = {.figures = arena_array(mem, room, sizeof(*g.figures)), .mem = mem};
     kith_time off_us = state_clock_off(t->state);
@@ -220,6 +236,8 @@ const struct figure *facts_now(const struct facts *f, const struct context *c, c
     tell(&g, SERIES_CLOCK, (uint64_t)(off_us < 0 ? -off_us : off_us), FIGURE_UNIT_MS);
     tell(&g, SERIES_MESH, f->mesh_out ? ONE : 0, FIGURE_UNIT_COUNT);
     tell(&g, SERIES_INGRESS, f->ingress_bad ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_AUDIT, c->audit->failing ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell_breaks(&g, c, t);
     tell_services(&g, &c->catalog, t->state);
     tell_members(&g, &c->catalog);
     tell_unmended(&g, &c->catalog, t->state);
@@ -263,5 +281,5 @@ bool facts_judges(const struct facts *f, const struct context *c, const struct t
                place_coordinates(&c->catalog, &cluster);
     return is_fresh(f, t) || bytes_equal_str(series, SERIES_UNSTORED) ||
            bytes_equal_str(series, SERIES_CLOCK) || bytes_equal_str(series, SERIES_MESH) ||
-           bytes_equal_str(series, SERIES_INGRESS);
+           bytes_equal_str(series, SERIES_INGRESS) || bytes_equal_str(series, SERIES_AUDIT);
 }

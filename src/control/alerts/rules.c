@@ -115,6 +115,23 @@ static const struct alert_rule defaults[] = {
      .advice = TEXT(
          "`kith why SERVICE -a {subject}`, of a service with `ingress:`, says which. It is read once its file "
          "is whole.")},
+    {.name = TEXT("audit-unwritten"),
+     .series = TEXT("kith/audit_unwritten"),
+     .when = TEXT("kith/audit_unwritten > 0 for 30s"),
+     .for_ms = MIN_MS / 2,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("{subject} cannot write the files of its audit log"),
+     .advice =
+         TEXT("`kith audit {subject}` says why. No line is lost, but the host refuses changes "
+              "once 32 MiB of them wait.")},
+    {.name = TEXT("audit-broken"),
+     .series = TEXT("member/*/audit_broken"),
+     .when = TEXT("member/*/audit_broken > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("the audit log of {subject} has lost lines"),
+     .advice =
+         TEXT("`kith audit verify {subject}` names the first one. Find out who has removed "
+              "its files or put its data folder back from a copy. This alert ends after a day.")},
     {.name = TEXT("standby-behind"),
      .series = TEXT("realm/*/behind"),
      .when = TEXT("realm/*/behind > 5m"),

@@ -1,6 +1,7 @@
 #include "control/audit/audit.h"
 
 #include "base/mem.h"
+#include "state/journal.h"
 
 #include <stdlib.h>
 
@@ -137,12 +138,59 @@ static void take_settings(struct audit *a, struct turn *t, const struct row *row
     a->settings.changed_by = (struct bytes){0};
 }
 
+/* ---- breaks ---- */
+
+/* The line is followed by a head, with which the others hear of it. */
+static void tell_break(struct audit *a, struct turn *t, const struct ulid *node, uint64_t line,
+                       const char *what)
+{
+    const struct member *m = members_get(a->members, node);
+    struct ulid_text id = ulid_text(node);
+    struct bytes host = m && m->row ? m->row->name : bytes_str(id.s);
+    struct arena mem = {0};
+    struct bytes object = bytes_str(arena_printf(&mem, "node:" BYTES_FMT, BYTES_ARG(host)));
+    const char *text = arena_printf(&mem, "line %llu %s", (unsigned long long)line, what);
+
+    breaks_add(&a->breaks, &(struct audit_break){*node, t->wall_us / KITH_MS}, 1, t->wall_us);
+    effect_log(t->out, LOG_ERROR_,
+               "the audit log of " BYTES_FMT " is broken: %s; see `kith audit verify " BYTES_FMT
+               "`",
+               BYTES_ARG(host), text, BYTES_ARG(host));
+    journal_add(t->journal, t->wall_us / KITH_MS, "audit-broken", host, "%s", text);
+    write_own(a, t, "audit_broken",
+              (struct audit_entry){.objects = &object, .objects_n = 1, .detail = bytes_str(text)});
+    arena_deinit(&mem);
+}
+
+/* Its own row comes back to a host whose data folder was put back from a copy. */
+static void take_head(struct audit *a, struct turn *t, const struct row *row)
+{
+    int64_t from_ms = t->wall_us / KITH_MS - (int64_t)a->settings.age_ms;
+    struct audit_head_row says;
+    struct audit_head head;
+    struct arena mem = {0};
+    struct wire_error err;
+    uint64_t lost = 0;
+
+    if (row->value.len && audit_head_row_decode(&says, row->value, &mem, &err) == 0 &&
+        audit_head_read(&head, says.note) && bytes_equal(ulid_bytes(&head.node), row->key)) {
+        breaks_add(&a->breaks, says.breaks, says.breaks_n, t->wall_us);
+        if (!ulid_equal(&head.node, &a->self))
+            lost = witness_take(&a->witness, t, &says, &head, from_ms);
+        else if (head.of.number > a->chain.number)
+            lost = head.of.number;
+    }
+    if (lost)
+        tell_break(a, t, &head.node, lost, "was signed, and the log goes on from an earlier one");
+    arena_deinit(&mem);
+}
+
 void audit_row(struct audit *a, struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_AUDIT)
         take_settings(a, t, row);
-    else if (!bytes_equal(row->key, ulid_bytes(&a->self)))
-        witness_take(&a->witness, t, row);
+    else
+        take_head(a, t, row);
 }
 
 /* ---- start ---- */
@@ -178,21 +226,32 @@ static void load_lines(struct audit *a, const struct event_start *start)
     mem_free(lines);
 }
 
-void audit_start(struct audit *a, struct turn *t, const struct event_start *start)
+static void load_heads(struct audit *a, const struct turn *t)
 {
     struct audit_head_row head;
+    struct arena mem = {0};
     struct wire_error err;
-    struct row row;
 
+    for (struct row row = {0}; state_walk(t->state, TABLE_ID_AUDIT_HEAD, &row);) {
+        if (audit_head_row_decode(&head, row.value, &mem, &err) != 0)
+            continue;
+        breaks_add(&a->breaks, head.breaks, head.breaks_n, t->wall_us);
+        if (bytes_equal(row.key, ulid_bytes(&a->self)))
+            a->signed_ms = head.at_ms;
+    }
+    arena_deinit(&mem);
+}
+
+void audit_start(struct audit *a, struct turn *t, const struct event_start *start)
+{
     a->self = start->node;
     audit_head_pair(&a->pair, bytes_of(start->sign_secret, sizeof(start->sign_secret)), &a->self);
     a->settings = audit_settings_now(t->state);
     a->settings.changed_by = (struct bytes){0};
     a->filed_us = t->now_us - AUDIT_FILING;
-    if (state_look(t->state, TABLE_ID_AUDIT_HEAD, ulid_bytes(&a->self), &row) &&
-        audit_head_row_decode(&head, row.value, /* mem= */ NULL, &err) == 0)
-        a->signed_ms = head.at_ms;
+    load_heads(a, t);
     load_lines(a, start);
+    a->resumed = a->chain.number;
     witness_start(&a->witness, start);
 }
 
@@ -211,7 +270,12 @@ static void publish_head(struct audit *a, struct turn *t)
 
     audit_sign(a, t, &note);
     write_own(a, t, AUDIT_VERB_HEAD, (struct audit_entry){.note = buf_bytes(&note)});
-    audit_head_row_encode(&value, &(struct audit_head_row){buf_bytes(&note), a->signed_ms});
+    audit_head_row_encode(&value, &(struct audit_head_row){.note = buf_bytes(&note),
+                                                           .at_ms = a->signed_ms,
+                                                           .boot = t->post->boot,
+                                                           .resumed = a->resumed,
+                                                           .breaks = a->breaks.items,
+                                                           .breaks_n = a->breaks.count});
     (void)state_put(t->state, TABLE_ID_AUDIT_HEAD, ulid_bytes(&a->self), buf_bytes(&value),
                     /* major= */ 0, /* expires_ms= */ 0);
     a->signed_to = a->chain.number;
@@ -290,6 +354,8 @@ void audit_filed(struct audit *a, struct turn *t, const struct event_audited *e)
     buf_reset(&a->why);
     buf_append(&a->why, e->why.data, e->why.len);
     drop_rows(a, t, e->filed);
+    if (e->astray)
+        tell_break(a, t, &a->self, e->astray, "does not follow the last one in its files");
     if (e->kept_from <= a->kept_from)
         return;
     a->kept_from = e->kept_from;

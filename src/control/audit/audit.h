@@ -9,9 +9,10 @@
  * audit_head, of which the others keep some (witness.h).
  *
  * What a request's line says: control/access/recording.h. How many refusals get one: audit_refusals.h. What crosses
- * bridges: outflow.h.
+ * bridges: outflow.h. Logs that have lost lines: breaks.h.
  */
 #include "control/audit/audit_refusals.h"
+#include "control/audit/breaks.h"
 #include "control/audit/outflow.h"
 #include "control/audit/witness.h"
 #include "state/members.h"
@@ -36,6 +37,7 @@ struct audit {
     struct ulid self;
     struct sign_pair pair;
     struct audit_chain chain;
+    uint64_t resumed;   /* its last line when this daemon started */
     struct buf unfiled; /* the lines that are rows yet */
     uint32_t filings;   /* under way */
     bool failing;       /* the last one failed, */
@@ -48,6 +50,7 @@ struct audit {
     struct audit_refusals refusals;
     struct outflow outflow;
     struct witness witness;
+    struct breaks breaks;
 };
 
 struct audit *audit_new(const struct members *members);

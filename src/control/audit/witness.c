@@ -1,7 +1,6 @@
 #include "control/audit/witness.h"
 
 #include "base/mem.h"
-#include "trust/audit_head.h"
 
 #include <string.h>
 
@@ -77,8 +76,8 @@ void witness_start(struct witness *w, const struct event_start *start)
     arena_deinit(&mem);
 }
 
-/* The one without which the gap is smallest for its age; never the first or the last. */
-static uint32_t least_missed(const struct audit_head_row *heads, uint32_t n)
+/* The one without which the gap is smallest for its age; never the first, the last or a proof. */
+static uint32_t least_missed(const struct audit_head_seen *heads, uint32_t n)
 {
     int64_t least = INT64_MAX;
     uint32_t at = 1;
@@ -88,7 +87,7 @@ static uint32_t least_missed(const struct audit_head_row *heads, uint32_t n)
         int64_t gap = 1024 * (heads[i + 1].at_ms - heads[i - 1].at_ms) /
                       ((age_ms > 0 ? age_ms : 0) + KITH_MIN / KITH_MS);
 
-        if (gap <= least) {
+        if (gap <= least && !heads[i].contradicted) {
             least = gap;
             at = i;
         }
@@ -96,19 +95,10 @@ static uint32_t least_missed(const struct audit_head_row *heads, uint32_t n)
     return at;
 }
 
-static void keep(struct witnessed *one, struct turn *t, struct bytes note)
+static void keep(struct witnessed *one, struct turn *t, struct audit_head_seen *heads, uint32_t n)
 {
-    struct audit_head_row heads[AUDIT_HEADS_SEEN_HEADS_MAX_ITEMS + 1];
-    struct arena mem = {0};
-    struct audit_heads_seen seen = seen_of(one, &mem);
     struct buf out = {0};
-    uint32_t n = 0;
 
-    for (uint32_t i = 0; i < seen.heads_n; i++)
-        heads[n++] = seen.heads[i];
-    one->last_ms = t->wall_us / KITH_MS;
-    if (!n || !bytes_equal(heads[n - 1].note, note))
-        heads[n++] = (struct audit_head_row){note, one->last_ms};
     while (n > WITNESS_HEADS) {
         uint32_t at = least_missed(heads, n--);
 
@@ -117,22 +107,54 @@ static void keep(struct witnessed *one, struct turn *t, struct bytes note)
     audit_heads_seen_encode(&out, &(struct audit_heads_seen){.heads = heads, .heads_n = n});
     buf_deinit(&one->seen);
     one->seen = out;
+    one->last_ms = t->wall_us / KITH_MS;
     store(t, one);
-    arena_deinit(&mem);
 }
 
-void witness_take(struct witness *w, struct turn *t, const struct row *row)
+enum sequel { SEQUEL_GOES_ON, SEQUEL_REPEATS, SEQUEL_CONTRADICTS };
+
+/* A host whose registry was restored from a backup writes an old row again, though its log is whole. */
+static enum sequel sequel_of(const struct audit_head *last, const struct ulid *last_boot,
+                             const struct audit_head *next, const struct audit_head_row *row)
 {
-    struct audit_head_row says;
-    struct audit_head head;
-    struct wire_error err;
+    bool is_later = bytes_compare(bytes_str(next->time.s), bytes_str(last->time.s)) > 0;
+    bool restarted = !ulid_is_zero(&row->boot) && !ulid_equal(&row->boot, last_boot);
 
-    if (!row->value.len || audit_head_row_decode(&says, row->value, /* mem= */ NULL, &err) != 0 ||
-        !audit_head_read(&head, says.note) || !bytes_equal(ulid_bytes(&head.node), row->key))
-        return;
-    struct witnessed *one = find(w, &head.node);
+    if (next->of.number < last->of.number)
+        return is_later ? SEQUEL_CONTRADICTS : SEQUEL_REPEATS;
+    if (next->of.number == last->of.number)
+        return keys_equal(&next->of.hash, &last->of.hash) ? SEQUEL_REPEATS : SEQUEL_CONTRADICTS;
+    return restarted && row->resumed < last->of.number ? SEQUEL_CONTRADICTS : SEQUEL_GOES_ON;
+}
 
-    keep(one ? one : add(w, &head.node), t, says.note);
+uint64_t witness_take(struct witness *w, struct turn *t, const struct audit_head_row *row,
+                      const struct audit_head *head, int64_t from_ms)
+{
+    struct audit_head_seen heads[AUDIT_HEADS_SEEN_HEADS_MAX_ITEMS + 1];
+    struct witnessed *one = find(w, &head->node);
+    struct arena mem = {0};
+    struct audit_heads_seen seen = seen_of(one, &mem);
+    struct audit_head last = {0};
+    enum sequel sequel = SEQUEL_GOES_ON;
+    uint32_t n = 0, proofs = 0;
+
+    for (; n < seen.heads_n; n++) {
+        heads[n] = seen.heads[n];
+        heads[n].contradicted = heads[n].contradicted && heads[n].at_ms >= from_ms;
+        proofs += heads[n].contradicted;
+    }
+    if (n && audit_head_read(&last, heads[n - 1].note))
+        sequel = sequel_of(&last, &heads[n - 1].boot, head, row);
+    bool proves = n && sequel == SEQUEL_CONTRADICTS && proofs < WITNESS_PROOFS;
+
+    if (proves)
+        heads[n - 1].contradicted = true;
+    heads[n++] = (struct audit_head_seen){
+        .note = row->note, .at_ms = t->wall_us / KITH_MS, .boot = row->boot};
+    if (sequel != SEQUEL_REPEATS)
+        keep(one ? one : add(w, &head->node), t, heads, n);
+    arena_deinit(&mem);
+    return proves ? last.of.number : 0;
 }
 
 struct audit_heads witness_heads(const struct witness *w, const struct ulid *node, int64_t from_ms,

@@ -6,12 +6,16 @@
  *
  * Of one log it keeps WITNESS_HEADS: close together where they are new, further apart where they are old. That goes by
  * this host's clock, so a flood of heads pushes no earlier ones out.
+ *
+ * A head is contradicted when the next one is of no later line, or comes from a daemon that started with fewer lines:
+ * the log was put back from a copy, or cut off. Such a head is the proof of that, and is not thinned out.
  */
 #include "state/state.h"
 #include "state/turn.h"
-#include "wire/gen/audit.h"
+#include "trust/audit_head.h"
 
-#define WITNESS_HEADS 24u
+#define WITNESS_HEADS  24u
+#define WITNESS_PROOFS 8u /* of these; the earliest ones stay */
 
 struct witness { /* a zeroed one is valid and empty */
     struct witnessed *items;
@@ -21,8 +25,10 @@ struct witness { /* a zeroed one is valid and empty */
 void witness_deinit(struct witness *w);
 void witness_start(struct witness *w, const struct event_start *start);
 
-/* Another host's row of table audit_head. */
-void witness_take(struct witness *w, struct turn *t, const struct row *row);
+/* Another host's row of table audit_head, which says `head`. Proofs that came before `from_ms` have served their time.
+ * Returns the line of the head that has become a proof now; 0: none has. */
+uint64_t witness_take(struct witness *w, struct turn *t, const struct audit_head_row *row,
+                      const struct audit_head *head, int64_t from_ms);
 /* Those of one log that came at or after `from_ms`, the oldest first; in mem until the next change. */
 struct audit_heads witness_heads(const struct witness *w, const struct ulid *node, int64_t from_ms,
                                  struct arena *mem);

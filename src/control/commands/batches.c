@@ -246,7 +246,8 @@ static void take(struct draft *r, const struct submit_batch *batch)
     struct batch_row row = {.batch = *batch,
                             .author_kind = r->in->who.kind,
                             .author = wire_text_clip(r->in->who.name, BATCH_ROW_AUTHOR_MAX),
-                            .at_ms = r->turn->wall_us / KITH_MS};
+                            .at_ms = r->turn->wall_us / KITH_MS,
+                            .trace = r->trace};
     bool known = true;
 
     row.batch.id = r->id;

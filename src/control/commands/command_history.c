@@ -89,6 +89,7 @@ static bool read_command(const struct context *c, const struct state *state, con
         .args = command.args,
         .args_n = command.args_n,
         .at_ms = command.at_ms,
+        .trace = command.trace,
     };
     memcpy(ret->id.b, row->key.data, sizeof(ret->id.b));
     read_history(c, state, ret, mem);

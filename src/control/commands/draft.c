@@ -37,6 +37,8 @@ void draft_begin(struct draft *r, struct control *c, struct turn *t, const struc
     *r = (struct draft){.control = c, .turn = t, .in = in, .id = *id, .kind = kind, .ack = *ack};
     if (ulid_is_zero(id))
         r->id = turn_ulid(t);
+    if (in->envelope) /* what Kith does by itself came in no frame */
+        r->trace = in->envelope->trace;
     r->services = arena_array(&r->mem, max, sizeof(*r->services));
 }
 
@@ -178,6 +180,7 @@ static void write_command(struct draft *r)
         .altered_n = r->altered.count,
         .lasting = bytes_str(r->altered.lasting ? r->altered.lasting : ""),
         .steps = r->steps,
+        .trace = r->trace,
     };
     struct buf value = {0};
 

@@ -18,7 +18,7 @@ struct draft {
     struct control *control;
     struct turn *turn;
     const struct incoming *in;
-    struct ulid id;
+    struct ulid id, trace;
     enum command_kind kind;
     struct ack ack;
     struct command_terms terms;

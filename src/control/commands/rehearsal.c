@@ -49,9 +49,9 @@ static void read_copy(struct rehearsal *r)
 
 void rehearsal_init(struct rehearsal *r, const struct context *real, const struct turn *t)
 {
-    static const enum table_id tables[] = {TABLE_ID_SERVICE, TABLE_ID_SPEC,  TABLE_ID_VERSION,
-                                           TABLE_ID_COUNT,   TABLE_ID_REALM, TABLE_ID_DATA,
-                                           TABLE_ID_BATCH,   TABLE_ID_SECRET};
+    static const enum table_id tables[] = {TABLE_ID_SERVICE, TABLE_ID_SPEC,   TABLE_ID_VERSION,
+                                           TABLE_ID_COUNT,   TABLE_ID_REALM,  TABLE_ID_DATA,
+                                           TABLE_ID_BATCH,   TABLE_ID_SECRET, TABLE_ID_ROLE};
     struct state_config config = {.cluster = t->post->cluster,
                                   .self = real->self,
                                   .incarnation = state_incarnation(t->state)};
@@ -176,6 +176,7 @@ static void submit(struct rehearsal *r, const struct batch_row *batch,
                           .envelope = &r->envelope,
                           .route = 1};
 
+    r->envelope.trace = batch->trace;
     if (step->change) {
         struct change change = *step->change;
 

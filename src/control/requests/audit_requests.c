@@ -166,6 +166,16 @@ static void get_heads(struct inquiry *q, const struct get_audit_heads *request, 
     buf_deinit(&out);
 }
 
+/* The door writes its line, and holds this answer until that is on disk. */
+static void take_bus_change(const struct inquiry *q)
+{
+    struct buf out = {0};
+
+    done_encode(&out, &(struct done){0});
+    reply_send(q->turn, q->in, WIRE_DONE, &out);
+    buf_deinit(&out);
+}
+
 static void receive(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
                     uint32_t kind, bool forwarded)
 {
@@ -183,6 +193,8 @@ static void receive(struct reads *r, struct context *c, struct turn *t, const st
         get_heads(&q, request, &mem);
     else if (kind == WIRE_GET_AUDIT_SETTINGS)
         get_settings(&q);
+    else if (kind == WIRE_BUS_CHANGE)
+        take_bus_change(&q);
     else
         put_settings(&q, request);
     arena_deinit(&mem);
@@ -194,7 +206,7 @@ bool audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
     uint32_t kind = in->envelope->kind;
 
     if (kind != WIRE_GET_AUDIT && kind != WIRE_GET_AUDIT_HEADS && kind != WIRE_GET_AUDIT_SETTINGS &&
-        kind != WIRE_PUT_AUDIT_SETTINGS)
+        kind != WIRE_PUT_AUDIT_SETTINGS && kind != WIRE_BUS_CHANGE)
         return false;
     if (authority_sends(in->who.kind, authority_verb_of(kind)))
         receive(r, c, t, in, kind, /* forwarded= */ false);

@@ -177,6 +177,7 @@ static int record_command(const struct request *r, struct turn *t, const struct 
         .args_n = 1,
         .author_kind = in->who.kind,
         .author = in->who.name,
+        .trace = in->envelope->trace,
         .at_ms = t->wall_us / KITH_MS,
     };
     struct buf value = {0};

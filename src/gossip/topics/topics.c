@@ -201,6 +201,7 @@ static void deliver(struct topics *tp, struct turn *t, const struct passing *p)
         .stamp_ms = m->stamp_us / KITH_MS,
         .latency_us = latency_us > 0 ? (uint64_t)latency_us : 0,
         .bus = m->bus,
+        .trace = m->trace,
     };
     uint32_t n = listeners_offer(tp->listeners, &p->topic, &delivery);
     keep_for_itself(tp, p);
@@ -273,6 +274,7 @@ struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struc
                                     .topic = publish->topic,
                                     .priority = publish->priority,
                                     .bus = publish->bus,
+                                    .trace = publish->trace,
                                     .stamp_us = t->wall_us}};
     if (topic_split(&p.topic, publish->topic) != 0)
         return sent;
@@ -416,6 +418,8 @@ static void publish_asked(struct topics *tp, struct turn *t, const struct incomi
     } else if (!tp->core->member) {
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this peer has not joined its cluster yet");
     } else {
+        if (ulid_is_zero(&publish.trace))
+            publish.trace = in->envelope->trace;
         struct topics_sent sent = topics_publish(tp, t, &publish);
         published_encode(&payload, &(struct published){.accepted = sent.accepted,
                                                        .dropped = sent.dropped,

@@ -1,4 +1,4 @@
-unit_modules = ['access_log', 'allowed_hosts', 'cache', 'callers', 'directory', 'exchange', 'happenings', 'json', 'messages', 'api_token', 'replies', 'route', 'session', 'key_cache', 'http_stream', 'target', 'traceparent', 'tls']
+unit_modules = ['access_log', 'allowed_hosts', 'cache', 'callers', 'directory', 'exchange', 'happenings', 'json', 'messages', 'api_token', 'replies', 'route', 'session', 'key_cache', 'http_stream', 'target', 'tls']
 
 # What stands on HTTP is asked here, too: exchanges with handlers that do nothing would show little.
 unit_sources = files('stand.c')

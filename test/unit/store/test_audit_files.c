@@ -20,6 +20,7 @@ static struct story {
     struct effect_audit effect; /* how much is kept */
     struct buf lines;           /* that are not filed */
     int64_t now_ms;
+    uint64_t astray; /* the next filing is to say so */
 } s;
 
 static int begin(void **state)
@@ -52,11 +53,13 @@ static void write_lines(unsigned count, const char *who)
 /* Returns from which line on the log is to be kept. */
 static uint64_t give(void)
 {
-    uint64_t kept_from;
+    struct audit_files_added added;
 
     s.effect.lines = buf_bytes(&s.lines);
-    assert_int_equal(audit_files_add(s.folder, &s.effect, s.now_ms, &kept_from), 0);
-    return kept_from;
+    assert_int_equal(audit_files_add(s.folder, &s.effect, s.now_ms, &added), 0);
+    assert_int_equal(added.astray, s.astray);
+    s.astray = 0;
+    return added.kept_from;
 }
 
 /* As the machine does: what is too old goes once a line says so. */
@@ -189,18 +192,35 @@ static void what_goes_wrong_is_told(void **state)
 {
     struct audit_page page;
     struct buf lines = {0};
-    uint64_t kept_from;
+    struct audit_files_added added;
 
     (void)state;
     write_lines(1, "ada");
     s.effect.lines = buf_bytes(&s.lines);
     assert_int_equal(file_write(s.folder, bytes_str("no folder"), 0600), 0);
-    assert_int_equal(audit_files_add(s.folder, &s.effect, s.now_ms, &kept_from), -ENOTDIR);
+    assert_int_equal(audit_files_add(s.folder, &s.effect, s.now_ms, &added), -ENOTDIR);
     assert_int_equal(unlink(s.folder), 0);
     file();
     assert_int_equal(audit_files_read(&page, &lines, s.folder, &(struct get_audit){.file = 7}),
                      AUDIT_FILES_ROTATED);
     buf_deinit(&lines);
+}
+
+static void lines_that_do_not_follow_the_files_are_told_once(void **state)
+{
+    (void)state;
+    write_lines(3, "ada");
+    file();
+    write_lines(2, "lost");
+    buf_reset(&s.lines);
+    write_lines(2, "ada");
+    s.astray = 6;
+    (void)give();
+    file();
+    assert_int_equal(rename(s.folder, arena_printf(&s.mem, "%s.away", s.folder)), 0);
+    write_lines(1, "ada");
+    s.astray = 8;
+    file();
 }
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -213,6 +233,7 @@ int main(void)
         STORY(nothing_is_kept_much_longer_than_its_age),
         STORY(pages_have_each_line_once_either_way),
         STORY(what_goes_wrong_is_told),
+        STORY(lines_that_do_not_follow_the_files_are_told_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -75,11 +75,12 @@ static void log_free(struct log *l)
 }
 
 static char said[512];
+static struct audit_time since;
 
 /* The first bad line, with the heads that others hold of `true_one`: those of lines 19 and 40. NULL: with none. */
 static uint64_t first_bad(const struct log *l, const struct log *true_one)
 {
-    struct audit_check c = {0};
+    struct audit_check c = {.since = since};
     struct buf note = {0};
 
     for (int64_t n = LINES; true_one && n > 0; n -= 21) {
@@ -119,6 +120,25 @@ static void a_log_as_it_was_written_is_good(void **state)
 {
     assert_int_equal(first_bad(*state, *state), 0);
     assert_int_equal(first_bad(*state, NULL), 0);
+}
+
+/* Line N is of second N. */
+static void what_follows_a_known_break_can_be_checked(void **state)
+{
+    struct log *l = write_log((struct forgery){0});
+
+    buf_reset(&l->lines[5]);
+    assert_int_equal(first_bad(l, *state), 5);
+    since = audit_time_of(1000 * (int64_t)LINES + 500); /* there is only a head since then */
+    assert_int_equal(first_bad(l, *state), 0);
+    since = audit_time_of(25000);
+    assert_int_equal(first_bad(l, *state), 0);
+    buf_reset(&l->lines[LINES]);
+    assert_int_equal(first_bad(l, *state), LINES);
+    buf_reset(&l->lines[25]);
+    assert_int_equal(first_bad(l, *state), 25);
+    since = (struct audit_time){{0}};
+    log_free(l);
 }
 
 /* Of the first and the last line, one with a head, and those around it. */
@@ -275,6 +295,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_log_as_it_was_written_is_good),
+        cmocka_unit_test(what_follows_a_known_break_can_be_checked),
         cmocka_unit_test(whichever_byte_is_changed_its_line_is_named),
         cmocka_unit_test(a_line_that_is_removed_or_there_twice_is_named),
         cmocka_unit_test(an_end_that_is_cut_off_shows_by_heads_from_elsewhere),

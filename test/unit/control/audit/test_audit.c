@@ -3,7 +3,10 @@
 #include "control/bridges/bridge_links.h"
 #include "control/bridges/bridge_state.h"
 #include "control/bridges/gateways.h"
+#include "control/commands/command_history.h"
+#include "control/commands/draft.h"
 #include "trust/audit_check.h"
+#include "wire/gen/batch.h"
 #include "wire/gen/heal.h"
 #include "wire/gen/holder.h"
 #include "world.h"
@@ -256,6 +259,49 @@ static void the_bus_gets_a_line_when_it_is_to_be_managed(void **state)
     assert_int_equal(lines(w, 0, "\"get_bus\""), 1);
 }
 
+static void a_stream_that_is_removed_is_named(void **state)
+{
+    struct world *w = *state;
+    struct bus_change removal = {BUS_CHANGE_KIND_STREAM_RM, bytes_str("ORDERS")};
+
+    give_token(w, "ada", "operator");
+    give_token(w, "bob", "viewer");
+    assert_true(turn(w, true) && ask(w, 0, "secret-ada", WIRE_BUS_CHANGE, &removal));
+    assert_int_equal(step.early, 0);
+    assert_int_equal(lines(w, 0, "\"verb\":\"stream_rm\""), 1);
+    assert_int_equal(lines(w, 0, "\"object\":\"stream:ORDERS\",\"right\":\"run\""), 1);
+    assert_false(ask(w, 0, "secret-bob", WIRE_BUS_CHANGE, &removal));
+}
+
+static bool is_traced(struct world *w, const struct ulid *command)
+{
+    struct command_info info;
+
+    return command_look(&w->nodes[2].control->context, w->nodes[2].state, command, &info, &mem) &&
+           info.trace.b[0] == 0xab && info.trace.b[15] == 0xcd;
+}
+
+static void a_command_and_the_steps_of_a_batch_keep_their_trace(void **state)
+{
+    struct world *w = *state;
+    struct service_spec web = world_spec("web", 1, NULL);
+    struct change scale = {.kind = COMMAND_KIND_SCALE, .service = web.name, .count = 2};
+    struct batch_step steps[] = {{.specs = &web, .specs_n = 1}, {.change = &scale}};
+    struct submit_batch batch = {.id = {{1, 1}}, .steps = steps, .steps_n = 2};
+    struct ulid last = draft_derive(&batch.id, DERIVED_STEP, 1);
+    struct change undo = {.id = {{1, 2}}, .kind = COMMAND_KIND_UNDO, .command = last};
+
+    assert_true(turn(w, true) && ask(w, 0, NULL, WIRE_SUBMIT_BATCH, &batch));
+    world_until(w, is_traced(w, &batch.id) && is_traced(w, &last), KITH_MIN);
+    world_pass(w, 10 * KITH_SEC);
+    assert_true(ask(w, 0, NULL, WIRE_CHANGE, &undo));
+    world_until(w, is_traced(w, &undo.id), KITH_SEC);
+    assert_int_equal(lines(w, 0, "\"detail\":\"apply, scale\""), 1);
+    assert_int_equal(lines(w, 0, arena_printf(&mem, "of the command %s", ulid_text(&last).s)), 1);
+    (void)ask(w, 0, NULL, WIRE_MAINTAIN, &(struct maintain){.on = true});
+    assert_int_equal(lines(w, 0, "\"detail\":\"on\""), 1);
+}
+
 static void what_a_limit_refuses_is_named(void **state)
 {
     struct world *w = *state;
@@ -457,6 +503,116 @@ static void others_keep_heads_that_their_owner_cannot_take_back(void **state)
     assert_true(bytes_equal(heads(w, "b")->notes[3], last));
 }
 
+/* Hosts judge alerts when they have measured. */
+static bool alerts(struct world *w, const char *rule)
+{
+    for (unsigned second = 0; second < 45; second++) {
+        for (unsigned k = 0; k < w->nodes_n; k++) {
+            struct turn t = world_begin(&w->nodes[k]);
+
+            control_sample(w->nodes[k].control, &t);
+            world_finish(&w->nodes[k], &t);
+        }
+        world_pass(w, KITH_SEC);
+    }
+    const struct alert_list *all = world_question(w, 2, WIRE_GET_ALERTS, &(struct get_alerts){0});
+
+    assert_true(all->alerts_n == 0 ||
+                (all->alerts_n == 1 && bytes_equal_str(all->alerts->subject, "a")));
+    return all->alerts_n && bytes_equal_str(all->alerts->rule, rule);
+}
+
+static void files_that_cannot_be_written_are_an_alert(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(turn(w, true));
+    tell_filed(w, (struct event_audited){.why = bytes_str("No space left on device")});
+    assert_true(alerts(w, "audit-unwritten"));
+    tell_filed(w, (struct event_audited){.filed = audit_of(w, 0)->chain.number});
+    assert_false(alerts(w, "audit-unwritten"));
+}
+
+static void files_that_have_lost_lines_are_an_alert(void **state)
+{
+    struct world *w = *state;
+
+    assert_true(turn(w, true));
+    tell_filed(w, (struct event_audited){.filed = 2, .astray = 2});
+    assert_int_equal(lines(w, 0, "\"audit_broken\""), 1);
+    world_pass(w, AUDIT_SIGNING);
+    assert_true(alerts(w, "audit-broken"));
+}
+
+static void write_and_sign(struct world *w, unsigned count)
+{
+    while (count--)
+        assert_true(set_key(w, NULL, "a"));
+    audit_of(w, 0)->sign_us = 0;
+    assert_true(set_key(w, NULL, "a"));
+    world_pass(w, 5 * KITH_MS);
+}
+
+/* The world's daemons all have one boot id. */
+static void restart(struct world *w, uint8_t boot)
+{
+    world_crash(w, 0);
+    world_restart(w, 0);
+    world_pass(w, 10 * KITH_MS);
+    w->nodes[0].post.boot.b[1] = boot;
+}
+
+static bool holds(struct world *w, const char *holder, struct bytes note)
+{
+    const struct audit_heads *all = heads(w, holder);
+    uint32_t i = 0;
+
+    while (i < all->notes_n && !bytes_equal(all->notes[i], note))
+        i++;
+    return i < all->notes_n;
+}
+
+/* The log goes back by some lines, and has `more` new ones when it is next signed. */
+static void put_back(struct world *w, unsigned more)
+{
+    assert_true(turn(w, true));
+    write_and_sign(w, 2);
+    restart(w, 1);
+    write_and_sign(w, 2);
+    struct audit_chain copy = audit_of(w, 0)->chain;
+
+    write_and_sign(w, 5);
+    assert_int_equal(world_events(w, 1, "audit-broken", ""), 0);
+    struct bytes proof = heads(w, "b")->notes[heads(w, "b")->notes_n - 1];
+
+    restart(w, 2);
+    audit_of(w, 0)->chain = copy;
+    audit_of(w, 0)->resumed = audit_of(w, 0)->signed_to = copy.number;
+    write_and_sign(w, more);
+    assert_true(alerts(w, "audit-broken"));
+    for (unsigned i = 0; i < 2 * WITNESS_HEADS; i++) {
+        world_pass(w, 10 * KITH_SEC);
+        write_and_sign(w, 0);
+    }
+    assert_true(holds(w, "b", proof) && holds(w, "c", proof));
+    assert_int_equal(heads(w, "b")->notes_n, WITNESS_HEADS);
+    assert_int_equal(world_events(w, 1, "audit-broken", ""), 1);
+    assert_int_equal(lines(w, 1, "\"audit_broken\""), 1);
+    const struct audit_break *known = audit_of(w, 1)->breaks.items;
+
+    assert_false(breaks_is_recent(known, known->at_ms * KITH_MS + BREAKS_KEPT));
+}
+
+static void the_head_that_a_shorter_log_contradicts_is_kept(void **state)
+{
+    put_back(*state, 1);
+}
+
+static void so_it_is_when_the_log_has_grown_beyond_it_meanwhile(void **state)
+{
+    put_back(*state, 20);
+}
+
 static void it_is_for_those_who_may_read_access(void **state)
 {
     struct world *w = *state;
@@ -480,6 +636,8 @@ int main(void)
         STORY(a_login_is_by_who_signs_in_and_names_the_token),
         STORY(lines_say_which_settings_were_made),
         STORY(the_bus_gets_a_line_when_it_is_to_be_managed),
+        STORY(a_stream_that_is_removed_is_named),
+        STORY(a_command_and_the_steps_of_a_batch_keep_their_trace),
         STORY(what_a_limit_refuses_is_named),
         STORY(a_gateway_that_is_no_carrier_is_first_until_one_is_connected),
         STORY(no_line_has_a_value_or_a_token),
@@ -490,6 +648,10 @@ int main(void)
         STORY(the_chain_goes_on_after_a_crash),
         STORY(when_the_files_take_nothing_changes_are_refused_in_the_end),
         STORY(others_keep_heads_that_their_owner_cannot_take_back),
+        STORY(files_that_cannot_be_written_are_an_alert),
+        STORY(files_that_have_lost_lines_are_an_alert),
+        STORY(the_head_that_a_shorter_log_contradicts_is_kept),
+        STORY(so_it_is_when_the_log_has_grown_beyond_it_meanwhile),
         STORY(it_is_for_those_who_may_read_access),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-#include "http/traceparent.h"
+#include "base/traceparent.h"
 
 #include "test.h"
 
@@ -27,9 +27,25 @@ static void only_a_valid_header_has_an_id(void **state)
     assert_false(has_id(""));
 }
 
+static void what_is_passed_on_is_valid(void **state)
+{
+    struct ulid id = traceparent_id(bytes_str("00-" ID "-00f067aa0ba902b7-01"));
+
+    (void)state;
+    assert_string_equal(traceparent_read(bytes_str("cc-" ID "-00f067aa0ba902b7-00-\r\nX: y")).s,
+                        "00-" ID "-00f067aa0ba902b7-00");
+    assert_string_equal(traceparent_read(bytes_str("00-" ID)).s, "");
+    assert_string_equal(traceparent_id_text(&id).s, ID);
+    assert_string_equal(traceparent_of(&id).s, "00-" ID "-a3ce929d0e0e4736-01");
+    assert_string_equal(traceparent_of(&(struct ulid){{0xab}}).s,
+                        "00-ab000000000000000000000000000000-ab00000000000000-01");
+    assert_string_equal(traceparent_of(&(struct ulid){{0}}).s, "");
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(only_a_valid_header_has_an_id)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(only_a_valid_header_has_an_id),
+                                       cmocka_unit_test(what_is_passed_on_is_valid)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
