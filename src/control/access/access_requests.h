@@ -43,6 +43,8 @@ void roles_answer(struct access_ask *a, const void *request);
 void tokens_put(struct access_ask *a, const void *request);
 void tokens_revoke(struct access_ask *a, const void *request);
 void tokens_answer(struct access_ask *a, const void *request);
+/* Whether the holder of this token may grant now, by the roles of `roles`. */
+bool token_grants(const struct token_row *token, const struct rolebook *roles, kith_time wall_us);
 /* Returns how many it has revoked. */
 uint32_t tokens_revoke_login(struct access_ask *a, struct bytes login);
 /* Returns how many good tokens had it. */

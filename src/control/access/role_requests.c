@@ -10,14 +10,9 @@
 static bool some_token_grants(const struct rolebook *tokens, const struct rolebook *roles,
                               kith_time wall_us)
 {
-    struct authority_subject who;
-
     for (const struct rolebook_entry *e = rolebook_first(tokens, TABLE_ID_TOKEN); e;
          e = rolebook_next(e)) {
-        if (rolebook_token_state(&e->token, wall_us) != BEARER_GOOD)
-            continue;
-        rolebook_subject(roles, e->token.name, e->token.roles, e->token.roles_n, &who);
-        if (may(&who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS), /* why= */ NULL))
+        if (token_grants(&e->token, roles, wall_us))
             return true;
     }
     return false;

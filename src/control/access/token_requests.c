@@ -119,7 +119,7 @@ void tokens_put(struct access_ask *a, const void *request)
     struct bytes hash = bytes_of(r->hash.b, sizeof(r->hash.b));
     const struct rolebook_entry *held = rolebook_find(&a->context->rolebook, TABLE_ID_TOKEN, hash);
     const char *why = vet_roles(a, &r->token);
-    struct token_row token;
+    struct token_row token = {0};
     struct buf out = {0};
 
     if (!why)
@@ -177,6 +177,17 @@ uint32_t tokens_revoke_login(struct access_ask *a, struct bytes login)
     return n;
 }
 
+bool token_grants(const struct token_row *token, const struct rolebook *roles, kith_time wall_us)
+{
+    struct authority_subject who;
+
+    if (rolebook_token_state(token, wall_us) != BEARER_GOOD)
+        return false;
+    rolebook_subject(roles, token->name, token->roles, token->roles_n, &who);
+    return may(&who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS), /* why= */ NULL);
+}
+
+/* The last token that may grant is revoked like any other, since it may have been stolen. */
 void tokens_revoke(struct access_ask *a, const void *request)
 {
     const struct revoke_token *r = request;
@@ -185,14 +196,23 @@ void tokens_revoke(struct access_ask *a, const void *request)
     struct bytes which = r->token.len || !own ? r->token : own->accessor;
     const struct rolebook_entry *one = which.len ? rolebook_accessor(rolebook, which) : NULL;
     uint32_t found = 0, n = 0;
+    bool granted = false, others_grant = false;
 
     for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e && which.len;
          e = rolebook_next(e)) {
         if (one ? e == one : bytes_equal(e->token.name, which)) {
             found++;
+            granted = granted || token_grants(&e->token, rolebook, a->turn->wall_us);
             n += revoke(a, e);
+        } else {
+            others_grant = others_grant || token_grants(&e->token, rolebook, a->turn->wall_us);
         }
     }
+    const char *warning = granted && !others_grant
+                              ? "; warning: no token may grant now, so the next one has to be made "
+                                "with an operator's key or at a daemon's socket"
+                              : "";
+
     if (!which.len)
         turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST,
                   "this came without a token: say which one");
@@ -206,11 +226,11 @@ void tokens_revoke(struct access_ask *a, const void *request)
                   ": `kith token list` shows those that there are",
                   BYTES_ARG(which));
     else if (n > 1)
-        access_done(a, &r->ack, "%u tokens of " BYTES_FMT " are revoked", (unsigned)n,
-                    BYTES_ARG(which));
+        access_done(a, &r->ack, "%u tokens of " BYTES_FMT " are revoked%s", (unsigned)n,
+                    BYTES_ARG(which), warning);
     else
-        access_done(a, &r->ack, "the token " BYTES_FMT " %s", BYTES_ARG(which),
-                    n ? "is revoked" : "was revoked already");
+        access_done(a, &r->ack, "the token " BYTES_FMT " %s%s", BYTES_ARG(which),
+                    n ? "is revoked" : "was revoked already", warning);
 }
 
 /* ---- listed ---- */

@@ -296,6 +296,47 @@ static void a_renamed_service_has_a_token_for_both_names(void **state)
                     &(struct register_endpoint){.service = rename.service}));
 }
 
+static void a_rename_is_no_way_out_of_a_rule_on_its_name(void **state)
+{
+    static const char *const holding[] = {"deny service:api", "run service:* deny service:ap*",
+                                          "run service:* see service:api"};
+    struct world *w = *state;
+    struct change rename = {
+        .kind = COMMAND_KIND_RENAME, .service = bytes_str("api"), .name = bytes_str("new")};
+    struct submit_batch batch = {.steps = &(struct batch_step){.change = &rename}, .steps_n = 1};
+
+    assert_true(apply(w, NULL, world_mode("api", 1, "x")));
+    give(w, role("team", "see service:* run service:new*")); /* what a new name gives is meant */
+    give(w, role("guest", "deny service:* read service:new"));
+    for (size_t i = 0; i < sizeof(holding) / sizeof(*holding); i++) {
+        assert_true(put_role(w, 0, NULL, role("ops", holding[i]), false));
+        assert_true(!ask(w, 0, NULL, WIRE_CHANGE, &rename) && world_refused(w, "the role ops"));
+        assert_true(!ask(w, 0, NULL, WIRE_SUBMIT_BATCH, &batch) &&
+                    world_refused(w, "the role ops"));
+    }
+    give(w, role("ops", "run service:* deny service:api deny service:new"));
+    assert_true(ask(w, 0, NULL, WIRE_CHANGE, &rename));
+    assert_false(ask(w, 0, "ops", WIRE_GET_LOGS, &(struct get_logs){.instance = rename.name}));
+    assert_false(ask(w, 0, "ops", WIRE_GET_LOGS, &(struct get_logs){.instance = rename.service}));
+}
+
+static bool is_warned(const struct world *w)
+{
+    return memmem(w->reply.data, w->reply.len, "no token may grant", 18) != NULL;
+}
+
+static void who_revokes_the_last_token_that_grants_is_warned(void **state)
+{
+    struct world *w = *state;
+
+    give(w, role("ada", "grant *"));
+    give(w, role("bob", "grant *"));
+    give(w, role("eve", "see *"));
+    assert_true(revoke_token(w, 0, "bob") && !is_warned(w));
+    assert_true(revoke_token(w, 0, "ada") && is_warned(w));
+    assert_true(revoke_token(w, 0, "eve") && !is_warned(w));
+}
+
 static void a_hash_is_no_token(void **state)
 {
     struct world *w = *state;
@@ -698,6 +739,8 @@ int main(void)
         STORY(many_wrong_tokens_are_one_line_a_minute),
         STORY(a_login_behind_a_cut_does_not_outlive_its_issuer),
         STORY(a_renamed_service_has_a_token_for_both_names),
+        STORY(a_rename_is_no_way_out_of_a_rule_on_its_name),
+        STORY(who_revokes_the_last_token_that_grants_is_warned),
         STORY(a_hash_is_no_token),
         STORY(an_instance_has_a_token_while_it_runs),
         STORY(a_restart_ends_the_token_of_an_instance),
