@@ -8,8 +8,7 @@
  * Its value is the id of the growth, a blank, and where the folder is, for people.
  */
 #include "cmd/kith.h"
-
-#define BUS_GROWING_KEY "kith/messages/growing"
+#include "control/catalog/bus.h" /* BUS_GROWING_KEY */
 
 /* The value, in k->mem. Empty: the bus does not grow, or that cannot be found out. It says nothing. */
 struct bytes bus_growing_read(struct kith *k);

@@ -50,6 +50,7 @@ static const struct {
     {"service/*/healthy", FIGURE_UNIT_COUNT},
     {"service/*/wanted", FIGURE_UNIT_COUNT},
     {"service/*/trial_withdrawn", FIGURE_UNIT_COUNT},
+    {"service/*/growing", FIGURE_UNIT_COUNT},
     {"member/*/gone", FIGURE_UNIT_COUNT},
     {"member/*/audit_broken", FIGURE_UNIT_COUNT},
     {"realm/*/behind", FIGURE_UNIT_MS},
@@ -58,11 +59,11 @@ static const struct {
 
 /* The history does not have these: nobody knows what they are usually like. */
 static const char *const not_kept[] = {
-    "host/disk_full_in",         "kith/unstored",        "kith/clock_off",
-    "kith/certificate_left",     "kith/mesh_out",        "kith/ingress_certificate_bad",
-    "service/*/missing",         "service/*/healthy",    "service/*/wanted",
-    "service/*/trial_withdrawn", "member/*/gone",        "realm/*/behind",
-    "kith/audit_unwritten",      "member/*/audit_broken"};
+    "host/disk_full_in",         "kith/unstored",         "kith/clock_off",
+    "kith/certificate_left",     "kith/mesh_out",         "kith/ingress_certificate_bad",
+    "service/*/missing",         "service/*/healthy",     "service/*/wanted",
+    "service/*/trial_withdrawn", "member/*/gone",         "realm/*/behind",
+    "kith/audit_unwritten",      "member/*/audit_broken", "service/*/growing"};
 
 /* ---- words ---- */
 

@@ -4,6 +4,7 @@
 #include "control/alerts/heal_rows.h"
 #include "control/alerts/judge.h"
 #include "control/audit/audit.h"
+#include "control/catalog/bus.h"
 #include "control/catalog/realm_rows.h"
 #include "control/endpoints/mesh_trials.h"
 #include "control/placement/place.h"
@@ -15,6 +16,7 @@
 #define ONE             1000u /* counts are in thousandths */
 #define OF_SERVICE      5u    /* figures of each service */
 #define OF_DAEMON       5u
+#define OF_BUS          1u
 #define UNMENDED_MAX    64u
 #define SERIES_UNSTORED "kith/unstored"
 #define SERIES_CLOCK    "kith/clock_off"
@@ -158,6 +160,15 @@ static void tell_services(struct gathering *g, const struct catalog *c, const st
     }
 }
 
+static void tell_growth(struct gathering *g, const struct catalog *c, const struct state *state)
+{
+    const struct service *s = catalog_find(c, bytes_str(BUS_SERVICE));
+
+    if (s && place_coordinates(c, &s->id) &&
+        state_get(state, TABLE_ID_KEY, bytes_str(BUS_GROWING_KEY)))
+        tell(g, "service/" BUS_SERVICE "/growing", ONE, FIGURE_UNIT_COUNT);
+}
+
 /* What healing has tried in vain, of services and hosts. */
 static void tell_unmended(struct gathering *g, const struct catalog *c, const struct state *state)
 {
@@ -224,8 +235,9 @@ const struct figure *facts_now(const struct facts *f, const struct context *c, c
                                struct arena *mem, uint32_t *ret_n)
 {
     uint32_t measured = is_fresh(f, t) ? f->measured_n : 0;
-    size_t room = measured + OF_DAEMON + UNMENDED_MAX + REALMS_MAX + c->audit->breaks.count +
-                  OF_SERVICE * (size_t)c->catalog.known + members_dead(c->catalog.members);
+    size_t room = measured + OF_DAEMON + OF_BUS + UNMENDED_MAX + REALMS_MAX +
+                  c->audit->breaks.count + OF_SERVICE * (size_t)c->catalog.known +
+                  members_dead(c->catalog.members);
     struct gathering g = {.figures = arena_array(mem, room, sizeof(*g.figures)), .mem = mem};
     kith_time off_us = state_clock_off(t->state);
 
@@ -239,6 +251,7 @@ const struct figure *facts_now(const struct facts *f, const struct context *c, c
     tell(&g, SERIES_AUDIT, c->audit->failing ? ONE : 0, FIGURE_UNIT_COUNT);
     tell_breaks(&g, c, t);
     tell_services(&g, &c->catalog, t->state);
+    tell_growth(&g, &c->catalog, t->state);
     tell_members(&g, &c->catalog);
     tell_unmended(&g, &c->catalog, t->state);
     tell_realms(&g, c, t);

@@ -132,6 +132,15 @@ static const struct alert_rule defaults[] = {
      .advice =
          TEXT("`kith audit verify {subject}` names the first one. Find out who has removed "
               "its files or put its data folder back from a copy. This alert ends after a day.")},
+    {.name = TEXT("bus-growing"),
+     .series = TEXT("service/*/growing"),
+     .when = TEXT("service/*/growing > 0 for 2m"),
+     .for_ms = 2 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says =
+         TEXT("the message bus has not finished growing: queues and streams are closed or missing"),
+     .advice = TEXT("If `kith messages grow` was interrupted, run it again with the same folder: "
+                    "`kith messages` names it.")},
     {.name = TEXT("standby-behind"),
      .series = TEXT("realm/*/behind"),
      .when = TEXT("realm/*/behind > 5m"),

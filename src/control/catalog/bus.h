@@ -25,6 +25,8 @@
 #define BUS_WEBSOCKET   "websocket"
 #define BUS_OPERATOR    "$operator" /* a user that may do everything; no service is called so */
 
+#define BUS_GROWING_KEY "kith/messages/growing" /* is there while one server becomes three */
+
 struct bus_rights;
 struct values;
 

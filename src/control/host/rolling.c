@@ -79,6 +79,24 @@ static bool needs_are_there(const struct context *c, const struct turn *t, const
     return missing == 0;
 }
 
+/* The new version itself has added this slot, which is to have data: the one before knows nothing of it, and would
+ * begin them for a group of another size. */
+static bool is_added(const struct context *c, const struct turn *t, const struct service *s,
+                     const struct local *i, const struct ulid *before)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    uint32_t number = slot_number(&i->slot);
+    struct arena mem = {0};
+
+    if (!spec || spec->data != DATA_KIND_STATE || number >= spec->count)
+        return false;
+    const struct service_spec *former = version_spec(t->state, &s->id, before, &mem);
+    bool added = former && number >= former->count;
+
+    arena_deinit(&mem);
+    return added;
+}
+
 bool rolling_proven(const struct context *c, const struct turn *t, const struct local *i,
                     struct ulid *ret)
 {
@@ -86,7 +104,7 @@ bool rolling_proven(const struct context *c, const struct turn *t, const struct 
     struct progress p;
 
     if (!s || s->decided || !s->row.served || i->started_ms ||
-        !version_before(t->state, &s->id, &s->row.spec, ret))
+        !version_before(t->state, &s->id, &s->row.spec, ret) || is_added(c, t, s, i, ret))
         return false;
     progress_look(&c->catalog, s, &p);
     return p.tries && !p.changed && !ulid_equal(instance_id(p.tries), &i->id);

@@ -19,7 +19,8 @@
  * all its ports are automatic, it has no data that count, and no other service was started with its address.
  *
  * A slot whose host is lost meanwhile starts elsewhere with the version before, as long as somebody tries the new one
- * and nobody is well with it: a bad version takes one instance, whatever else happens.
+ * and nobody is well with it: a bad version takes one instance, whatever else happens. Slots with data that the
+ * new version itself adds begin with it.
  *
  * Another check alone restarts nothing, and takes its turn likewise: whoever goes by it has to pass it before the next
  * one does.

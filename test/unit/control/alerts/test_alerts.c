@@ -1,7 +1,9 @@
 #include "control/alerts/alerts.h"
 
 #include "control/alerts/alert_rows.h"
+#include "control/catalog/bus.h"
 #include "control/placement/place.h"
+#include "wire/gen/key.h"
 #include "world.h"
 
 #include "test.h"
@@ -473,6 +475,37 @@ static void test_a_mesh_that_does_not_work_is_told(void **state)
     world_free(w);
 }
 
+static void change_key(struct world *w, enum key_op_kind kind, const char *key)
+{
+    struct key_op op = {.kind = kind, .key = bytes_str(key)};
+    struct buf payload = {0};
+
+    change_keys_encode(&payload, &(struct change_keys){.ops = &op, .ops_n = 1});
+    world_request(w, 0, WIRE_CHANGE_KEYS, buf_bytes(&payload));
+    buf_deinit(&payload);
+}
+
+static void test_a_growth_of_the_bus_that_does_not_end_is_told(void **state)
+{
+    (void)state;
+    struct service_spec bus = world_spec(BUS_SERVICE, 1, NULL);
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    world_apply(w, 0, &bus, 1);
+    change_key(w, KEY_OP_KIND_SET, BUS_GROWING_KEY);
+    pass(w, KITH_MIN);
+    assert_int_equal(count(w, 0), 0); /* it takes its time */
+    until(w, count(w, 0) == 1, 2 * KITH_MIN);
+    listed(w, 2, /* all= */ false, &first, &mem);
+    assert_true(bytes_equal_str(first.rule, "bus-growing"));
+    change_key(w, KEY_OP_KIND_DELETE, BUS_GROWING_KEY);
+    until(w, count(w, 0) == 0, 20 * KITH_SEC);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
 /* Until somebody applies the service with another `traffic:`, or none. */
 static void test_a_trial_that_was_withdrawn_is_told(void **state)
 {
@@ -512,6 +545,7 @@ int main(void)
         cmocka_unit_test(test_nobody_is_told_of_what_is_silent_or_looked_after),
         cmocka_unit_test(test_a_name_that_there_is_not_is_told),
         cmocka_unit_test(test_a_mesh_that_does_not_work_is_told),
+        cmocka_unit_test(test_a_growth_of_the_bus_that_does_not_end_is_told),
         cmocka_unit_test(test_a_trial_that_was_withdrawn_is_told),
         cmocka_unit_test(test_an_alert_keeps_its_beginning_whoever_judges_it),
         cmocka_unit_test(test_an_own_alert_outlasts_a_restart_of_its_host),

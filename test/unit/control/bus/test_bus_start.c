@@ -141,6 +141,35 @@ static void test_it_waits_for_all_hosts_to_know_it(void **state)
     world_free(w);
 }
 
+/* One that began as a single server would acknowledge messages that the group never has. */
+static void test_new_servers_begin_as_three(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec three;
+
+    start(w, 1);
+    pass(w, 30);
+    start(w, 3);
+    pass(w, 30);
+    assert_int_equal(servers(w), 1);
+    world_trait(w, BUS_SERVICE,
+                TRAIT_MUTE); /* none gets well, so the first slot would try it alone */
+    bus_service_fill(&three, BUS_SERVERS, /* doors= */ 0);
+    world_apply(w, 0, &three, 1);
+    pass(w, 5);
+    const struct service *s = world_service(w, 0, BUS_SERVICE);
+    const struct instance *i;
+
+    assert_int_equal(world_running(w, BUS_SERVICE), 3);
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        struct slot slot = instance_slot(i);
+
+        assert_true(slot_number(&slot) == 0 || ulid_equal(instance_spec(i), &s->row.spec));
+    }
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -149,6 +178,7 @@ int main(void)
         cmocka_unit_test(test_doors_open_when_a_host_asks),
         cmocka_unit_test(test_a_lost_host_closes_no_door),
         cmocka_unit_test(test_it_waits_for_all_hosts_to_know_it),
+        cmocka_unit_test(test_new_servers_begin_as_three),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
