@@ -13,6 +13,7 @@ import tempfile
 from typing import Any, NamedTuple
 
 from cluster import Failed
+from fetch import fetched, for_services
 
 _PKCS8 = bytes.fromhex("302e020100300506032b657004220420")  # before the seed of an Ed25519 key: RFC 8410
 
@@ -42,6 +43,17 @@ def _user(seed: str) -> str:
     """The public half, as NATS writes it."""
     key = bytes([20 << 3]) + _openssl(seed, "pkey", "-inform", "DER", "-pubout", "-outform", "DER")[-32:]
     return base64.b32encode(key + binascii.crc_hqx(key, 0).to_bytes(2, "little")).decode().rstrip("=")
+
+
+def server_program(folder: str) -> str:
+    """Debian's nats-server, as a copy in a cluster's folder. One that runs cannot be copied over."""
+    there = os.path.join(folder, "nats-server")
+    return there if os.path.exists(there) else str(for_services(fetched(["nats-server"], "usr/sbin/nats-server"), folder))
+
+
+def with_program(service_file: str, folder: str) -> str:
+    """The file of kith-nats, for a host on which the package is not installed."""
+    return service_file.replace(" nats-server,", " %s," % server_program(folder))
 
 
 class Refused(Failed):

@@ -387,7 +387,7 @@ static int serve(struct worker *w)
             end_us = ask_now() + DRAIN_US; /* what is on its way comes still */
         }
         go_on(w);
-        if (take_all(w) == NATS_LOST)
+        if (take_all(w) == NATS_LOST || nats_watch(w->nats) == NATS_LOST)
             return KITH_FAILED;
         start_waiting(w);
         if (!w->jobs_n && ask_now() >= end_us && nats_poll(w->nats).events == POLLIN)
@@ -451,7 +451,8 @@ int bus_function_serve(struct kith *k)
     w->cache = call_cache_new(CACHE_BYTES);
     signal(SIGTERM, end);
     signal(SIGPIPE, SIG_IGN);
-    while (status == KITH_DONE && (status = bus_open(&b, k)) == KITH_DONE) {
+    for (unsigned turn = 0;
+         status == KITH_DONE && (status = bus_open_roaming(&b, k, turn)) == KITH_DONE; turn++) {
         w->nats = b.nats;
         int ended = serve(w);
 

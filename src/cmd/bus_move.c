@@ -28,7 +28,7 @@
 #define TEXT_MAX    300
 /* What may be on its way at once: a server drops a client that is 64 MB behind, and sends a message in base64. */
 #define BYTES_MAX (32u << 20)
-#define LOOK_US   (5 * KITH_SEC) /* whether an answer is overdue */
+#define LOOK_US   KITH_SEC /* whether an answer is overdue */
 #define KINDS     64
 #define KIND_US   (10 * KITH_SEC) /* for which is remembered what a stream is */
 
@@ -399,8 +399,8 @@ static int turn(struct mover *t, kith_time until_us)
             ask_more(t);
             any = true;
         }
-        if (r == NATS_LOST)
-            return r;
+        if (r == NATS_LOST || nats_watch(t->links[i]) == NATS_LOST)
+            return NATS_LOST;
     }
     if (any && t->n >= MANY)
         nanosleep(&(struct timespec){.tv_nsec = REST_NS}, NULL);

@@ -30,6 +30,7 @@ int kith_bus(struct kith *k)
         {"messages join", bus_topics_join},
         {"messages pass", bus_topics_pass},
         {"messages bridge", bus_shovel_serve},
+        {"messages watch", bus_watch},
         {"bridge export", bus_export},
         {"functions", bus_functions},
         {"functions openapi", bus_functions_openapi},

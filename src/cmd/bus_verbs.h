@@ -181,6 +181,7 @@ int bus_send(struct kith *k);
 int bus_receive(struct kith *k);
 int bus_queue_retry(struct kith *k);
 int bus_grow(struct kith *k);
+int bus_watch(struct kith *k); /* what the service kith-nats runs */
 int bus_export(struct kith *k);
 int bus_topics_join(struct kith *k);
 int bus_topics_pass(struct kith *k);  /* what the service BUS_TOPICS runs */
@@ -205,7 +206,7 @@ struct bus_pull {
     size_t left;
     kith_time late_us; /* by then it has ended, unless the server that had it is lost */
 };
-#define BUS_PULL_S 10 /* for the next message, on the server's side */
+#define BUS_PULL_S 3 /* for the next message, on the server's side */
 void bus_pull_ask(struct bus_pull *p, struct nats *n, const char *stream, size_t batch,
                   uint64_t token);
 bool bus_pull_is_out(const struct bus_pull *p);         /* false: it is time for another */

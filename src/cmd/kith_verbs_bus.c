@@ -14,6 +14,8 @@ static const struct verb verbs[] = {
      kith_bus},
     {"messages pass", "TOPIC...", 1, 8, 0, "pass these on: what the service kith-topics runs", NULL,
      kith_bus},
+    {"messages watch", "ADDR:PORT -- PROGRAM [ARG...]", 2, ARGS_WORDS_MAX - 2, 0,
+     "run a server and end its dead connections: what kith-nats runs", NULL, kith_bus},
     {"messages bridge", "", 0, 0, 0,
      "move messages across bridges: what the service kith-bridge runs", NULL, kith_bus},
     {"messages", "[FOLDER [SERVICE]]", 0, 2, F(FORCE) | F(TOPICS) | F(STREAMS),

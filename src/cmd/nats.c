@@ -10,14 +10,14 @@
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 #include <jansson.h>
-#include <netdb.h>
 #include <sodium.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define SERVER_US (5 * KITH_SEC) /* for one of several to answer */
-#define SILENT_S  8              /* after which its host is gone */
+#define QUIET_US  (2 * KITH_SEC) /* after which a server is asked whether it is there */
+#define PONG_US   (5 * KITH_SEC)
 #define READ_SIZE 65536u
 #define WAIT_MAX  4 /* connections at once */
 
@@ -32,6 +32,7 @@ struct nats {
     uint64_t requests;
     unsigned others; /* subscriptions beside that to the inbox */
     struct nats_server server;
+    kith_time heard_us, pinged_us;
 };
 
 const char *nats_why(struct nats *n)
@@ -112,8 +113,10 @@ static int read_more(struct nats *n, kith_time until_us)
             n->tls ? gnutls_record_recv(n->tls, room, READ_SIZE) : recv(n->fd, room, READ_SIZE, 0);
         int r = outcome(n, got, POLLIN, until_us);
 
-        if (r == 0)
+        if (r == 0) {
             n->in.len += (size_t)got;
+            n->heard_us = ask_now();
+        }
         if (r >= 0)
             return r;
     }
@@ -184,6 +187,17 @@ int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us)
         r = next(n, ret, until_us);
     while (r == 0 && ret->kind != NATS_MESSAGE);
     return r;
+}
+
+int nats_watch(struct nats *n)
+{
+    if (n->pinged_us > n->heard_us)
+        return ask_now() - n->pinged_us > PONG_US ? lost(n, "its server is silent", "") : NATS_LATE;
+    if (ask_now() - n->heard_us < QUIET_US)
+        return NATS_LATE;
+    buf_str(&n->out, "PING\r\n");
+    n->pinged_us = ask_now();
+    return write_all(n, /* until_us= */ 0) == NATS_LOST ? NATS_LOST : NATS_LATE;
 }
 
 struct pollfd nats_poll(const struct nats *n)
@@ -328,26 +342,11 @@ int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
 
 static int connect_to(struct nats *n, const char *host, const char *port, kith_time until_us)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    int failed = 0;
-    socklen_t size = sizeof(failed);
-    int r = getaddrinfo(host, port, &hints, &found);
+    const char *why = nats_socket_connect(&n->fd, host, port, (until_us - ask_now()) / KITH_MS);
 
-    if (r)
-        return lost(n, "", gai_strerror(r));
-    n->fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    r = n->fd < 0 ? -1 : connect(n->fd, found->ai_addr, found->ai_addrlen);
-    freeaddrinfo(found);
-    if (r && errno != EINPROGRESS)
-        return lost(n, "", strerror(errno));
-    struct pollfd p = {.fd = n->fd, .events = POLLOUT};
-    kith_time left_us = until_us - ask_now();
-
-    if (left_us <= 0 || poll(&p, 1, (int)(left_us / KITH_MS)) == 0)
-        return lost(n, "it does not answer in time", "");
-    if (getsockopt(n->fd, SOL_SOCKET, SO_ERROR, &failed, &size) || failed)
-        return lost(n, "", strerror(failed));
-    nats_socket_prepare(n->fd, SILENT_S);
+    if (why)
+        return lost(n, why, "");
+    nats_socket_prepare(n->fd, NATS_SILENT_S);
     return 0;
 }
 

@@ -63,6 +63,10 @@ void nats_say(struct nats *n, struct nats_message m);
 /* Sends what was posted, and waits for nothing. */
 int nats_flush(struct nats *n, kith_time until_us);
 
+/* A server that hangs closes nothing, and its kernel answers for it. To be called about once a second, when nats_next()
+ * has been late: NATS_LATE; NATS_LOST: it was asked whether it is there, and has said nothing for some seconds. */
+int nats_watch(struct nats *n);
+
 /* For who waits for other things, too, once nats_next() is late. */
 struct pollfd nats_poll(const struct nats *n);
 

@@ -1,7 +1,10 @@
 #include "cmd/nats_socket.h"
 
+#include <errno.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -26,6 +29,31 @@ bool nats_socket_address(struct bytes server, char *host, size_t size, const cha
         memmove(host, host + 1, strlen(host));
     }
     return true;
+}
+
+const char *nats_socket_connect(int *ret_fd, const char *host, const char *port, int64_t within_ms)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
+    int failed = 0;
+    socklen_t size = sizeof(failed);
+    int r = getaddrinfo(host, port, &hints, &found);
+
+    *ret_fd = -1;
+    if (r)
+        return gai_strerror(r);
+    *ret_fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (*ret_fd < 0 || connect(*ret_fd, found->ai_addr, found->ai_addrlen))
+        failed = errno;
+    freeaddrinfo(found);
+    if (failed && failed != EINPROGRESS)
+        return strerror(failed);
+    struct pollfd p = {.fd = *ret_fd, .events = POLLOUT};
+
+    if (within_ms <= 0 || poll(&p, 1, (int)within_ms) == 0)
+        return "it does not answer in time";
+    if (getsockopt(*ret_fd, SOL_SOCKET, SO_ERROR, &failed, &size))
+        failed = errno;
+    return failed ? strerror(failed) : NULL;
 }
 
 void nats_socket_prepare(int fd, int silent_s)

@@ -108,6 +108,7 @@ const struct native_verb native_verbs[] = {
     NOT_HERE("messages grow", "copies all messages by way of a folder of who asks for it"),
     NOT_HERE("messages join",
              "starts kith-bus, which is the command line's: apply the service kith-topics"),
+    NOT_HERE("messages watch", "is what the service kith-nats runs"),
     NOT_HERE("messages pass", "is what the service kith-topics runs"),
     NOT_HERE("messages bridge", "is what the service kith-bridge runs"),
     NOT_HERE("send", "speaks with the message bus: any of its clients can"),

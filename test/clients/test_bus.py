@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from bench_messages import cached, start_redis  # noqa: E402
 from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched, from_npm  # noqa: E402
-from nats import Nats  # noqa: E402
+from nats import Nats, with_program  # noqa: E402
 
 NET = "127.8.43"
 
@@ -24,7 +24,7 @@ def it_runs_on_one_host(cluster):
     """With Debian's program, which is unpacked here."""
     peer = cluster.peers[0]
     wait("the service", lambda: any(s["name"] == "kith-nats" for s in peer.ask("services")), 60)
-    text = peer.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % fetched(["nats-server"], "usr/sbin/nats-server"))
+    text = with_program(peer.kith("service", "kith-nats", "--file"), cluster.folder)
     path = os.path.join(cluster.folder, "bus.yaml")
     with open(path, "w", encoding="utf-8") as f:
         f.write(text)

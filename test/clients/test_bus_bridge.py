@@ -13,9 +13,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from bridged import Side, free_path  # noqa: E402
 from cluster import Failed, expect, finish, on, story, wait  # noqa: E402
-from fetch import fetched  # noqa: E402
 from hosts import Namespaces  # noqa: E402
-from nats import Nats  # noqa: E402
+from nats import Nats, with_program  # noqa: E402
 
 NET = "10.87.21"
 CUT_S = 12
@@ -111,10 +110,9 @@ def numbered(word, n):
 
 def nothing_crosses_by_itself(lab):
     """two clusters with a bus each are joined: nothing crosses, and nothing runs for it"""
-    program = fetched(["nats-server"], "usr/sbin/nats-server")
     for site in (lab.eu, lab.us):
         wait("the bus", lambda site=site: "kith-nats" in site.services(), PATIENT_S, 0.5)
-        text = site.say("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % program)
+        text = with_program(site.say("service", "kith-nats", "--file"), site.folder)
         site.say("apply", site.write("bus.yaml", text), "--wait", "--timeout", "100s")
     lab.us.say("bridge", "join", lab.us.write("eu.token", lab.eu.say("bridge", "new", "us")))
     for words in (["stream", "new", "ORDERS", "orders.>"], ["stream", "new", "SECRET"], ["queue", "new", "mail"],

@@ -54,7 +54,9 @@
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
     }
 
-static const struct bytes argv[] = {TEXT("nats-server"), TEXT("-c"), TEXT("nats.conf")};
+static const struct bytes argv[] = {
+    TEXT("kith-bus"), TEXT("messages"),    TEXT("watch"), TEXT("${addr}:${port.http}"),
+    TEXT("--"),       TEXT("nats-server"), TEXT("-c"),    TEXT("nats.conf")};
 #define STORE(verb, folder)                                                                        \
     {                                                                                              \
         TEXT("sh"), TEXT(BUS_STORE_FILE), TEXT(verb), TEXT("${data}/" folder)                      \
@@ -75,10 +77,11 @@ static const struct check_spec keeps_alone = KEEP(keep_alone), keeps_together = 
     {                                                                                              \
         .name = TEXT("http")                                                                       \
     }
-static const struct port_spec ports[] = {
-    PORTS, {.name = TEXT(BUS_MQTT), .port = 8883}, {.name = TEXT(BUS_WEBSOCKET), .port = 8443}};
-static const struct port_spec ports_websocket[] = {PORTS,
-                                                   {.name = TEXT(BUS_WEBSOCKET), .port = 8443}};
+static const struct port_spec ports[] = {PORTS,
+                                         {.name = TEXT(BUS_MQTT), .port = BUS_PORT_MQTT},
+                                         {.name = TEXT(BUS_WEBSOCKET), .port = BUS_PORT_WEBSOCKET}};
+static const struct port_spec ports_websocket[] = {
+    PORTS, {.name = TEXT(BUS_WEBSOCKET), .port = BUS_PORT_WEBSOCKET}};
 #define PORTS_CLOSED 3u
 static const struct pair require[] = {{.key = TEXT(BUS_TAG), .value = TEXT("on")}};
 static const uint32_t backoff_ms[] = {1000, 2000, 5000};

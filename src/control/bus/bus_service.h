@@ -14,6 +14,9 @@
 
 #define BUS_ADVISORIES "KITH-ADVISORIES" /* the stream of what servers say of dead letters */
 
+#define BUS_PORT_MQTT      8883
+#define BUS_PORT_WEBSOCKET 8443
+
 /* Ways in besides NATS's own, which are open only where hosts ask for them, by the tag BUS_DOORS_TAG. */
 #define BUS_DOOR_MQTT      1u
 #define BUS_DOOR_WEBSOCKET 2u
