@@ -120,8 +120,10 @@ static int apply_service(struct kith *k, const char *name, const char *group)
     static const struct pair env[] = {{.key = TEXT("KITH_MESSAGES"), .value = TEXT(".")}};
     struct bytes argv[] = {{0}, bytes_str(group), TEXT("serve")};
 
-    return bus_run_own(k, &(struct service_spec){.name = bytes_str(name), .env = env, .env_n = 1},
-                       argv, 3);
+    struct service_spec spec = {.name = bytes_str(name), .env = env, .env_n = 1};
+
+    spec.stop.grace_ms = BUS_USUAL_MS + 10000; /* rules wait for the calls that are out */
+    return bus_run_own(k, &spec, argv, 3);
 }
 
 bool bus_has_service(struct kith *k, const char *name)

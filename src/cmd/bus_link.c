@@ -229,11 +229,16 @@ static void take_kept(void *arg, size_t i, const struct nats_frame *f)
     json_decref(answer);
 }
 
+json_t *bus_publish(struct bus_link *b, struct nats_message m, struct bus_refusal *ret)
+{
+    return again_and_again(b, m, ret, bus_is_for_nobody);
+}
+
 /* One that was not kept at first: there may have been no leader, and the same id twice is one message. */
 static int store_again(struct bus_link *b, struct nats_message m)
 {
     struct bus_refusal refusal;
-    json_t *answer = again_and_again(b, m, &refusal, bus_is_for_nobody);
+    json_t *answer = bus_publish(b, m, &refusal);
 
     if (!answer && refusal.code && refusal.nobody)
         bus_for_nobody(b, m.subject);

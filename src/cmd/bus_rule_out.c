@@ -3,7 +3,7 @@
  * they belong: so one that is made again after a crash has the same id, and streams keep it once.
  *
  * A subject that no stream keeps is for who listens now. What is refused for OUT_S, such as by a full queue, or
- * asked and not answered, is a dead letter.
+ * whose call has failed, is a dead letter.
  */
 #include "cmd/bus_rule.h"
 #include "cmd/kith_ask.h"
@@ -16,7 +16,6 @@
 #define KNOWN_US (10 * KITH_SEC)
 #define OUT_S    10
 #define HOPS_MAX 16
-#define CALL_US  (10 * KITH_SEC)
 
 /* ---- where to ---- */
 
@@ -45,65 +44,6 @@ static int bury(struct rule_out *out, struct bus_letter l, struct bytes subject,
                                        (int)strcspn(l.id, "/"), l.id, BYTES_ARG(subject)));
     bus_renew(out->b);
     return bus_store(out->b, &l, 1);
-}
-
-/* ---- calls ---- */
-
-struct answers {
-    struct rule_out *out;
-    const size_t *which;
-    bool *done;
-};
-
-static void take_answer(void *arg, size_t i, const struct nats_frame *f)
-{
-    struct answers *a = arg;
-
-    if (nats_frame_status(f))
-        return; /* nobody is there */
-    struct rule_waits *w = &a->out->waits[a->which[i]];
-
-    w->refusal = arena_bytes(&a->out->mem,
-                             nats_frame_header(nats_frame_lines(f->headers), "Nats-Service-Error"));
-    if (!w->refusal.len)
-        w->letter.payload = arena_bytes(&a->out->mem, f->payload);
-    a->done[a->which[i]] = true;
-}
-
-/* Asks all that are to be asked, until they answer; their answers take the place of what was asked. */
-static int call_all(struct rule_out *out, bool *done)
-{
-    kith_time until_us = ask_now() + OUT_S * KITH_SEC;
-    struct nats_message m[BUS_TOGETHER];
-    size_t which[BUS_TOGETHER], n;
-
-    for (;;) {
-        struct answers answers = {out, which, done};
-
-        for (size_t i = n = 0; i < out->n; i++) {
-            if (done[i] || !out->waits[i].call.len || out->waits[i].circles)
-                continue;
-            which[n] = i;
-            m[n++] = (struct nats_message){
-                .subject = out->waits[i].call,
-                .headers = bytes_str(
-                    arena_printf(&out->mem, "Nats-Msg-Id: %s\r\n", out->waits[i].letter.id)),
-                .payload = out->waits[i].letter.payload};
-        }
-        if (!n || ask_now() >= until_us)
-            return KITH_DONE;
-        int r = out->b->nats ? nats_request_all(out->b->nats, m, n, take_answer, &answers,
-                                                ask_now() + CALL_US)
-                             : NATS_LOST;
-
-        bus_renew(out->b);
-        if (r == NATS_LOST && bus_open_again(out->b))
-            return KITH_FAILED;
-        if (r == NATS_LOST) /* that took none of their time */
-            until_us = ask_now() + OUT_S * KITH_SEC;
-        if (r != NATS_LATE)
-            ask_pause();
-    }
 }
 
 /* ---- all ---- */
@@ -136,9 +76,8 @@ static int say(struct rule_out *out, const struct bus_letter *l)
 static int flush(struct rule_out *out)
 {
     struct bus_letter letters[BUS_TOGETHER];
-    bool done[BUS_TOGETHER] = {false};
     size_t n = 0;
-    int status = call_all(out, done);
+    int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < out->n; i++) {
         struct rule_waits *w = &out->waits[i];
@@ -146,12 +85,8 @@ static int flush(struct rule_out *out)
         if (w->circles)
             status = bury(out, w->letter, w->letter.subject,
                           "it went through 16 rules: do they go in circles?");
-        else if (w->call.len && !done[i])
-            status = bury(out, w->letter, w->call, "nobody answers in time");
-        else if (w->refusal.len)
-            status =
-                bury(out, w->letter, w->call,
-                     arena_printf(&out->mem, "it is refused: " BYTES_FMT, BYTES_ARG(w->refusal)));
+        else if (w->failure.len)
+            status = bury(out, w->letter, w->call, arena_str(&out->mem, w->failure));
         else if (w->letter.subject.len && !is_kept(out, w->letter.subject))
             status = say(out, &w->letter);
         else if (w->letter.subject.len && !rule_seen(out, w))
@@ -171,50 +106,75 @@ void rule_out_flush(struct rule_out *out)
     arena_reset(&out->mem);
 }
 
-static void add(struct rule_out *out, struct rule_waits w)
+struct rule_waits rule_waits_copy(const struct rule_waits *w, struct arena *mem)
+{
+    struct rule_waits ret = *w;
+
+    ret.call = arena_bytes(mem, w->call);
+    ret.failure = arena_bytes(mem, w->failure);
+    ret.letter = (struct bus_letter){.subject = arena_bytes(mem, w->letter.subject),
+                                     .headers = arena_bytes(mem, w->letter.headers),
+                                     .payload = arena_bytes(mem, w->letter.payload),
+                                     .id = arena_str(mem, bytes_str(w->letter.id))};
+    return ret;
+}
+
+void rule_out_add(struct rule_out *out, const struct rule_waits *w)
 {
     if (out->n == BUS_TOGETHER)
         rule_out_flush(out);
-    out->waits[out->n++] = w;
+    out->waits[out->n++] = rule_waits_copy(w, &out->mem);
+}
+
+/* ---- what a rule gives ---- */
+
+static void add(struct rule_job *job, const struct rule_waits *w)
+{
+    job->acted = true;
+    if (w->call.len || rule_calls_wait(&job->calls))
+        rule_calls_add(&job->calls, w);
+    else
+        rule_out_add(job->out, w);
 }
 
 /* A command is a message for who may give such. */
-static void add_command(struct rule_out *out, const struct rule_result *r, const char *id)
+static void add_command(struct rule_job *job, const struct rule_result *r, const char *id)
 {
+    char subject[sizeof(BUS_RULE_DO ".") + sizeof(job->name)];
     json_t *words = json_array();
 
     for (uint32_t i = 0; i < r->words_n; i++)
         json_array_append_new(words, json_stringn((const char *)r->words[i].data, r->words[i].len));
     char *text = json_dumps(words, JSON_COMPACT);
 
-    add(out,
-        (struct rule_waits){
-            .letter = {.subject = bytes_str(arena_printf(&out->mem, BUS_RULE_DO ".%s", out->rule)),
-                       .payload = text ? bytes_str(arena_str(&out->mem, bytes_str(text)))
-                                       : bytes_str("[]"),
-                       .id = arena_printf(&out->mem, "%s/do", id)}});
+    snprintf(subject, sizeof(subject), BUS_RULE_DO ".%s", job->name);
+    add(job, &(struct rule_waits){.letter = {.subject = bytes_str(subject),
+                                             .payload = bytes_str(text ? text : "[]"),
+                                             .id = id}});
     free(text);
     json_decref(words);
 }
 
 void rule_out_take(void *arg, const struct rule_result *r)
 {
-    struct rule_out *out = arg;
+    struct rule_job *job = arg;
+    char hops[sizeof(BUS_RULE_HOPS) + 32];
+    struct buf id = {0};
 
-    if (out->n == BUS_TOGETHER)
-        rule_out_flush(out);
-    const char *id = arena_printf(&out->mem, "%s/%" PRIu64 "/%s", out->rule, out->revision, r->id);
-
+    if (job->repeats)
+        return;
+    snprintf(hops, sizeof(hops), BUS_RULE_HOPS ": %" PRIu64 "\r\n", job->hops + 1);
+    buf_printf(&id, "%s/%" PRIu64 "/%s", job->name, job->revision, r->id);
     if (r->subject.len || r->call.len)
-        add(out, (struct rule_waits){
-                     .kept_ms = out->kept_ms,
-                     .circles = out->hops > HOPS_MAX,
-                     .call = arena_bytes(&out->mem, r->call),
-                     .letter = {.subject = arena_bytes(&out->mem, r->subject),
-                                .headers = bytes_str(arena_printf(
-                                    &out->mem, BUS_RULE_HOPS ": %" PRIu64 "\r\n", out->hops)),
-                                .payload = arena_bytes(&out->mem, r->payload),
-                                .id = id}});
+        add(job, &(struct rule_waits){.kept_ms = job->kept_ms,
+                                      .circles = job->hops >= HOPS_MAX,
+                                      .call = r->call,
+                                      .letter = {.subject = r->subject,
+                                                 .headers = bytes_str(hops),
+                                                 .payload = r->payload,
+                                                 .id = buf_cstr(&id)}});
+    buf_str(&id, "/do");
     if (r->words_n)
-        add_command(out, r, id);
+        add_command(job, r, buf_cstr(&id));
+    buf_deinit(&id);
 }

@@ -3,8 +3,10 @@
  * change while it runs. Messages come by one connection, in the order of each stream; results go out by another,
  * which waits for disks.
  *
- * When anything goes wrong with the bus it begins anew at the next server, as it does on another host, from what was
- * kept: some messages are looked at once more, and give the same results by the same ids.
+ * A rule that waits for a call asks for no more messages until it has the answers; the others go on.
+ *
+ * When its own server is lost it begins anew at the next one, as it does on another host, from what was kept: some
+ * messages are looked at once more, and give the same results by the same ids.
  */
 #include "base/mem.h"
 #include "cmd/bus_rule.h"
@@ -15,21 +17,23 @@
 #include <string.h>
 
 #define BATCH          256
-#define WAITS_MS       10000
+#define WAITS_MS       3000 /* a consumer that is lost is noticed when this is over */
 #define WAITS_LEAST_MS 500
-#define SILENCE_US     (25 * KITH_SEC) /* the bus says that there is nothing more often than that */
-#define AGAIN_US       (10 * KITH_SEC) /* for a rule whose stream is not there */
-#define SAVE_US        KITH_SEC
-#define SAVE_SHARE     20 /* of the time at most one part is spent on keeping what rules remember */
+#define BUSY_US                                                                                    \
+    (20 * KITH_SEC) /* the longest that something lies unread while there is always more */
+#define AGAIN_US   (10 * KITH_SEC) /* for a rule whose state cannot be read */
+#define SAVE_US    KITH_SEC
+#define SAVE_SHARE 20 /* of the time at most one part is spent on keeping what rules remember */
 
 struct serving {
-    struct bus_link in, out_link;
+    struct rule_line in;
+    struct bus_link out_link;
     struct rule_source files;
     struct rule_job *jobs;
     struct rule_out out;
-    uint64_t tokens;
-    kith_time heard_us;
 };
+
+static volatile sig_atomic_t ends;
 
 /* ---- rules that come and go ---- */
 
@@ -44,48 +48,26 @@ static void end_job(struct serving *s, const char *name)
         return;
     *at = job->next;
     rule_run_free(job->run);
+    rule_calls_deinit(&job->calls);
     arena_deinit(&job->mem);
     mem_free(job);
 }
 
-/* Where a source goes on; behind the end of a stream that was made anew, as if it had not begun. */
-static int open_source(struct serving *s, struct rule_job *job, uint32_t i)
+static void open_job(struct serving *s, struct rule_job *job)
 {
-    struct rule_source *source = &job->sources[i];
-    char stream[80];
-    uint64_t last = 0;
-    int status = bus_rule_stream(&s->out_link, stream, sizeof(stream), job->spec->from[i], &last);
-
-    if (status)
-        return status;
-    if (source->seq > last)
-        source->seq = 0;
-    source->known_ms = ask_wall_ms();
-    struct bus_from from = {
-        .seq = source->seq ? source->seq + 1 : 0, .at_ms = job->since_ms, .all = true};
-
-    if (!from.at_ms && job->rule.mode != RULE_STATE) /* a state is made of all messages */
-        from.at_ms = job->file_ms;
-    return bus_tap_open(&s->out_link, &source->tap, stream,
-                        arena_str(&job->mem, job->spec->from[i]), from);
-}
-
-static int open_job(struct serving *s, struct rule_job *job)
-{
-    int status = KITH_DONE;
+    /* A state is made of all messages. */
+    int64_t from_ms = job->since_ms || job->rule.mode == RULE_STATE ? job->since_ms : job->file_ms;
 
     rule_run_free(job->run);
-    job->run = rule_run_new(&job->rule, job->spec->from_n, ask_wall_ms(), rule_out_take, &s->out);
+    job->run = rule_run_new(&job->rule, job->spec->from_n, ask_wall_ms(), rule_out_take, job);
+    for (uint32_t i = 0; i < job->spec->from_n; i++)
+        job->sources[i] = (struct rule_source){.subject = arena_str(&job->mem, job->spec->from[i]),
+                                               .from_ms = from_ms,
+                                               .known_ms = ask_wall_ms()};
     bus_renew(&s->out_link);
-    status = rule_job_load(&s->out_link, job);
-    for (uint32_t i = 0; status == KITH_DONE && i < job->spec->from_n; i++) {
-        bus_renew(&s->out_link);
-        status = open_source(s, job, i);
-    }
-    job->sources_n = status ? 0 : job->spec->from_n;
+    job->sources_n = rule_job_load(&s->out_link, job) ? 0 : job->spec->from_n;
     job->again_us = ask_now() + AGAIN_US;
-    kith_tell(status ? "%s: does not run yet" : "%s: runs", job->name);
-    return status;
+    kith_tell(job->sources_n ? "%s: runs" : "%s: does not run yet", job->name);
 }
 
 static void begin_job(struct serving *s, const char *name, const struct nats_frame *f,
@@ -113,6 +95,7 @@ static void begin_job(struct serving *s, const char *name, const struct nats_fra
         return;
     }
     job->spec = specs;
+    job->out = &s->out;
     job->next = s->jobs;
     s->jobs = job;
     open_job(s, job);
@@ -126,6 +109,7 @@ static void take_file(struct serving *s, const struct nats_frame *f, const struc
 
     snprintf(name, sizeof(name), "%.*s", (int)(f->subject.len - before),
              (const char *)f->subject.data + before);
+    s->files.place = (struct rule_place){d->seq, d->at_ms};
     end_job(s, name);
     if (nats_frame_header(headers, "KV-Operation").len)
         kith_tell("%s: was removed", name);
@@ -134,15 +118,6 @@ static void take_file(struct serving *s, const struct nats_frame *f, const struc
 }
 
 /* ---- messages ---- */
-
-static void ask_source(struct serving *s, struct rule_source *source, int64_t waits_ms)
-{
-    if (source->token)
-        return;
-    source->token = ++s->tokens;
-    source->asked = BATCH;
-    bus_tap_ask(&source->tap, s->in.nats, BATCH, waits_ms, source->token);
-}
 
 /* Time may go on once a source is known to be silent, which the end of a request says. */
 static int64_t waits_ms_of(const struct rule_job *job)
@@ -164,24 +139,6 @@ static int64_t known_ms_of(const struct rule_job *job)
     return ret;
 }
 
-/* A request for more is over once as many came, without a word. */
-static bool gave(struct rule_source *source, const struct nats_frame *f, struct nats_delivery *d)
-{
-    if (!bus_tap_gave(&source->tap, f, d))
-        return false;
-    if (source->asked && --source->asked == 0)
-        source->token = 0;
-    return true;
-}
-
-static void begin_turn(struct serving *s, const struct rule_job *job)
-{
-    s->out.rule = job->name;
-    s->out.revision = job->revision;
-    s->out.hops = job->hops + 1;
-    s->out.kept_ms = job->kept_ms;
-}
-
 /* A result of single messages has gone as far as its own; others as far as the furthest that there was. */
 static void count_hops(struct rule_job *job, struct bytes headers)
 {
@@ -193,109 +150,125 @@ static void count_hops(struct rule_job *job, struct bytes headers)
         job->hops = hops;
 }
 
-static void take_message(struct serving *s, const struct nats_frame *f)
+/* Before a planned end it only waits for the calls that it has. */
+static bool winds_up(const struct rule_job *job)
+{
+    return ends && job->rule.text.call.len;
+}
+
+static void run_message(struct rule_job *job, uint32_t i, const struct nats_frame *f,
+                        const struct nats_delivery *d)
+{
+    struct rule_source *source = &job->sources[i];
+    struct rule_message m = {i, d->seq, d->at_ms, f->subject, f->payload};
+
+    if (winds_up(job) || rule_place_covers(source->place, d))
+        return;
+    count_hops(job, nats_frame_lines(f->headers));
+    job->repeats = rule_place_covers(source->acted, d);
+    rule_run_take(job->run, &m, known_ms_of(job));
+    job->repeats = false;
+    source->place = (struct rule_place){d->seq, d->at_ms};
+    job->changed = true;
+}
+
+static bool take_for(struct rule_job *job, const struct nats_frame *f, uint64_t token)
 {
     struct nats_delivery d;
 
-    for (struct rule_job *job = s->jobs; job; job = job->next) {
-        for (uint32_t i = 0; i < job->sources_n; i++) {
-            if (!gave(&job->sources[i], f, &d))
-                continue;
-            struct rule_message m = {i, d.seq, d.at_ms, f->subject, f->payload};
-
-            count_hops(job, nats_frame_lines(f->headers));
-            begin_turn(s, job);
-            job->sources[i].known_ms = ask_wall_ms();
-            rule_run_take(job->run, &m, known_ms_of(job));
-            job->sources[i].seq = d.seq;
-            job->changed = true;
-            return;
+    for (uint32_t i = 0; i < job->sources_n; i++) {
+        if (token && rule_source_ends(&job->sources[i], token, f))
+            return true;
+        if (!token && rule_source_gave(&job->sources[i], f, &d)) {
+            run_message(job, i, f, &d);
+            return true;
         }
     }
+    return token && rule_calls_answer(&job->calls, token, f);
 }
 
-/* There are no more for now; or the server forgot who asked. */
-static int take_end(struct serving *s, uint64_t token, unsigned status)
-{
-    if (status != 404 && status != 408)
-        return kith_failed("the message bus hands out no more (%u)", status);
-    if (s->files.token == token)
-        s->files.token = 0;
-    for (struct rule_job *job = s->jobs; job; job = job->next) {
-        for (uint32_t i = 0; i < job->sources_n; i++) {
-            if (job->sources[i].token != token)
-                continue;
-            job->sources[i].token = 0;
-            job->sources[i].known_ms = ask_wall_ms();
-        }
-    }
-    return KITH_DONE;
-}
-
-static int take(struct serving *s, const struct nats_frame *f)
+static void take(struct serving *s, const struct nats_frame *f)
 {
     struct nats_delivery d;
     uint64_t token;
 
-    s->heard_us = ask_now();
-    if (nats_token(s->in.nats, f, &token))
-        return take_end(s, token, nats_frame_status(f));
-    if (gave(&s->files, f, &d))
-        take_file(s, f, &d);
-    else
-        take_message(s, f);
-    return KITH_DONE;
+    if (!nats_token(s->in.link.nats, f, &token))
+        token = 0;
+    if (token && rule_source_ends(&s->files, token, f))
+        return;
+    if (!token && rule_source_gave(&s->files, f, &d)) {
+        if (!rule_place_covers(s->files.place, &d))
+            take_file(s, f, &d);
+        return;
+    }
+    for (struct rule_job *job = s->jobs; job && !take_for(job, f, token);)
+        job = job->next;
 }
 
 /* ---- what else is due ---- */
 
-static bool is_save_due(const struct rule_job *job)
+static kith_time save_due_us(const struct rule_job *job)
 {
     kith_time pause_us = job->saving_us * SAVE_SHARE;
 
-    return job->changed && ask_now() - job->saved_us >= (pause_us > SAVE_US ? pause_us : SAVE_US);
+    if (!job->changed || rule_calls_wait(&job->calls))
+        return KITH_NEVER;
+    return job->saved_us + (pause_us > SAVE_US ? pause_us : SAVE_US);
 }
 
-static int look_after(struct serving *s, struct rule_job *job)
+static void tick(struct rule_job *job)
+{
+    int64_t known_ms = known_ms_of(job);
+
+    if (rule_run_due(job->run, known_ms) <= known_ms + 1) {
+        rule_run_tick(job->run, known_ms + 1);
+        job->changed = true;
+    }
+}
+
+/* One that calls takes no more at once than it can have out, so that little is unsaved while it waits. */
+static kith_time ask_sources(struct serving *s, struct rule_job *job)
+{
+    size_t batch = job->rule.text.call.len ? BUS_TOGETHER : BATCH;
+    kith_time next_us = KITH_NEVER;
+
+    for (uint32_t i = 0; i < job->sources_n; i++)
+        next_us = kith_time_min(next_us, rule_source_ask(&job->sources[i], &s->in, &s->out_link,
+                                                         batch, waits_ms_of(job)));
+    return next_us;
+}
+
+/* *next_us is lowered to when to come again. */
+static int look_after(struct serving *s, struct rule_job *job, kith_time *next_us)
 {
     if (!job->sources_n && ask_now() >= job->again_us)
         open_job(s, job);
     if (!job->sources_n)
         return KITH_DONE;
-    for (uint32_t i = 0; i < job->sources_n; i++)
-        ask_source(s, &job->sources[i], waits_ms_of(job));
-    int64_t known_ms = known_ms_of(job);
-
-    if (rule_run_due(job->run, known_ms) <= known_ms + 1) {
-        begin_turn(s, job);
-        rule_run_tick(job->run, known_ms + 1);
-        job->changed = true;
+    *next_us = kith_time_min(*next_us, rule_calls_go_on(&job->calls, &s->out, &s->in));
+    if (!rule_calls_wait(&job->calls) && !winds_up(job)) {
+        *next_us = kith_time_min(*next_us, ask_sources(s, job));
+        tick(job);
+        *next_us = kith_time_min(*next_us, rule_calls_go_on(&job->calls, &s->out, &s->in));
     }
     rule_out_flush(&s->out);
-    return !s->out.failed && is_save_due(job) ? rule_job_save(&s->out_link, job) : KITH_DONE;
-}
-
-/* Until something comes or is due. */
-static int rest(struct serving *s)
-{
-    kith_time until_us = ask_now() + AGAIN_US;
-    int status = KITH_DONE;
-
-    ask_source(s, &s->files, WAITS_MS);
-    for (struct rule_job *job = s->jobs; job && status == KITH_DONE; job = job->next) {
-        status = look_after(s, job);
-        if (job->changed)
-            until_us = kith_time_min(until_us, ask_now() + SAVE_US);
-    }
-    if (status || s->out.failed)
+    if (s->out.failed || (ask_now() >= save_due_us(job) && rule_job_save(&s->out_link, job)))
         return KITH_FAILED;
-    if (ask_now() - s->heard_us > SILENCE_US)
-        return kith_failed("the message bus is silent");
-    nats_wait(&s->in.nats, 1, until_us);
+    *next_us = kith_time_min(*next_us, save_due_us(job));
     return KITH_DONE;
 }
 
-static volatile sig_atomic_t ends;
+/* *ret_us: when to come again. */
+static int look_after_all(struct serving *s, kith_time *ret_us)
+{
+    int status = KITH_DONE;
+
+    *ret_us = kith_time_min(ask_now() + KITH_SEC,
+                            rule_source_ask(&s->files, &s->in, &s->out_link, BATCH, WAITS_MS));
+    for (struct rule_job *job = s->jobs; job && status == KITH_DONE; job = job->next)
+        status = look_after(s, job, ret_us);
+    return status;
+}
 
 static void end(int signal)
 {
@@ -303,38 +276,57 @@ static void end(int signal)
     ends = 1;
 }
 
+static bool any_waits(const struct serving *s)
+{
+    for (const struct rule_job *job = s->jobs; job; job = job->next) {
+        if (rule_calls_wait(&job->calls))
+            return true;
+    }
+    return false;
+}
+
 /* Nothing is looked at twice after a planned end, however long it lasts. */
 static int save_all(struct serving *s)
 {
-    int status = KITH_DONE;
+    rule_out_flush(&s->out);
+    int status = s->out.failed ? KITH_FAILED : KITH_DONE;
 
     for (struct rule_job *job = s->jobs; job && status == KITH_DONE; job = job->next) {
-        begin_turn(s, job);
-        rule_out_flush(&s->out);
-        if (job->sources_n && job->changed)
-            status = s->out.failed ? KITH_FAILED : rule_job_save(&s->out_link, job);
+        if (save_due_us(job) != KITH_NEVER)
+            status = rule_job_save(&s->out_link, job);
     }
     return status;
 }
 
 static int serve(struct serving *s)
 {
+    struct nats *in = s->in.link.nats;
+    kith_time next_us = 0;
     struct nats_frame f;
-    int status = KITH_DONE;
 
-    s->heard_us = ask_now();
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = end}, NULL);
-    for (size_t n = 0; status == KITH_DONE && !ends; n++) {
-        int r = nats_next(s->in.nats, &f, /* until_us= */ 0);
+    for (size_t n = 0; !ends || any_waits(s); n++) {
+        int r = nats_next(in, &f, /* until_us= */ 0);
 
-        if (r == NATS_LOST)
-            return bus_failed(&s->in, r);
+        if (r == NATS_LATE)
+            r = nats_watch(in);
+        if (r == NATS_LOST) {
+            bus_failed(&s->in.link, r);
+            save_all(s); /* by another server: so nothing is done twice for this */
+            return KITH_FAILED;
+        }
         if (r == 0)
-            status = take(s, &f);
-        if (status == KITH_DONE && (r == NATS_LATE || n % BATCH == 0))
-            status = rest(s);
+            take(s, &f);
+        if (r == 0 && n % BATCH)
+            continue;
+        if (r == NATS_LATE || s->in.read_us < ask_now() - BUSY_US)
+            s->in.read_us = r == NATS_LATE ? ask_now() : ask_now() - BUSY_US;
+        if (look_after_all(s, &next_us))
+            return KITH_FAILED;
+        if (r == NATS_LATE)
+            nats_wait(&in, 1, next_us);
     }
-    return status ? status : save_all(s);
+    return save_all(s);
 }
 
 static int open_and_serve(struct kith *k, unsigned turn)
@@ -347,22 +339,18 @@ static int open_and_serve(struct kith *k, unsigned turn)
     int status = bus_open_roaming(&s.out_link, k, turn);
 
     s.out.b = &s.out_link;
+    s.files.subject = "$KV." BUS_RULES ".*";
     if (status == KITH_DONE)
-        status = bus_bucket_prepare(&s.out_link, BUS_RULES);
+        status = bus_rule_buckets(&s.out_link);
     if (status == KITH_DONE)
-        status = bus_bucket_prepare(&s.out_link, BUS_RULE_STATE);
-    if (status == KITH_DONE)
-        status = bus_tap_open(&s.out_link, &s.files.tap, "KV_" BUS_RULES, "$KV." BUS_RULES ".*",
-                              (struct bus_from){.all = true});
-    if (status == KITH_DONE)
-        status = bus_open_roaming(&s.in, k, s.out_link.turn);
+        status = bus_open_roaming(&s.in.link, k, s.out_link.turn);
     if (status == KITH_DONE)
         status = serve(&s);
     while (s.jobs)
         end_job(&s, s.jobs->name);
     json_decref(s.out.seen);
     arena_deinit(&s.out.mem);
-    bus_close(&s.in);
+    bus_close(&s.in.link);
     bus_close(&s.out_link);
     return status;
 }

@@ -4,6 +4,9 @@
  * NAME.1.PART, and the key NAME, written last, says which of them count.
  *
  * It is written only over what this process wrote or read. Otherwise another one runs the rule, and this one ends.
+ *
+ * A server may lose that, or come up with an older copy. So once a rule has had results its places are also written to
+ * another stream, BUS_RULE_MARKS. A rule whose mark is newer than its state goes on behind the mark.
  */
 #include "cmd/bus_rule.h"
 #include "cmd/kith_ask.h"
@@ -16,7 +19,7 @@
 
 static size_t part_size(const struct bus_link *b)
 {
-    uint64_t most = nats_server(b->nats)->payload_max;
+    uint64_t most = b->nats ? nats_server(b->nats)->payload_max : 0;
 
     return most > 2 * HEADERS ? (size_t)most - HEADERS : HEADERS;
 }
@@ -50,15 +53,23 @@ static int read_parts(struct bus_link *b, const struct rule_job *job, const stru
 }
 
 /* Sources are known by their subjects, so that a change of one leaves the others where they are. */
-static void read_places(struct rule_job *job, const struct bus_stored *head, struct arena *mem)
+static struct rule_place place_in(const struct bus_stored *m, const char *subject)
 {
-    json_t *places = json_loadb((const char *)nats_frame_header(head->headers, "Rule-Places").data,
-                                nats_frame_header(head->headers, "Rule-Places").len, 0, NULL);
+    struct bytes text = nats_frame_header(m->headers, "Rule-Places");
+    json_t *places = text.len ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
+    const json_t *place = json_object_get(places, subject);
+    struct rule_place ret = {(uint64_t)json_integer_value(json_array_get(place, 0)),
+                             json_integer_value(json_array_get(place, 1))};
 
-    for (uint32_t i = 0; i < job->spec->from_n; i++)
-        job->sources[i].seq = (uint64_t)json_integer_value(
-            json_object_get(places, arena_str(mem, job->spec->from[i])));
     json_decref(places);
+    return ret;
+}
+
+/* Of a new file that says from when on what was known counts no more; and a state is made anew by another file. */
+static bool has_places_for(const struct bus_stored *m, const struct rule_job *job)
+{
+    return number_in(m, "Rule-Revision") >= job->revision ||
+           (!job->since_ms && job->rule.mode != RULE_STATE);
 }
 
 /* When it was kept, if streams may have forgotten the ids of results since then. */
@@ -73,59 +84,97 @@ static int64_t kept_long_ago(const struct bus_stored *head)
                : 0;
 }
 
-int rule_job_load(struct bus_link *b, struct rule_job *job)
+static int read_memory(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
+                       struct arena *mem)
 {
-    struct arena mem = {0};
     struct buf state = {0};
-    struct bus_stored head = {0};
-    int r = bus_bucket_get(b, &head, BUS_RULE_STATE, job->name, &mem),
-        status = r == BUS_WRONG ? KITH_FAILED : KITH_DONE;
+    int status = read_parts(b, job, head, &state, mem);
 
-    if (r == 0) {
-        job->state_seq = head.seq;
-        job->turn = number_in(&head, "Rule-Turn");
-    }
-    bool same = r == 0 && number_in(&head, "Rule-Revision") == job->revision;
-
-    /* Of a file that says from when on what was known counts no more; and a state is made anew by another file. */
-    if (r == 0 && (same || (!job->since_ms && job->rule.mode != RULE_STATE)))
-        read_places(job, &head, &mem);
-    if (same)
-        status = read_parts(b, job, &head, &state, &mem);
-    if (same)
-        job->kept_ms = kept_long_ago(&head);
-    if (status == KITH_DONE && same && rule_run_load(job->run, buf_bytes(&state), ask_wall_ms()))
+    job->kept_ms = kept_long_ago(head);
+    if (status == KITH_DONE && rule_run_load(job->run, buf_bytes(&state), ask_wall_ms()))
         status = kith_failed(
             "%s: what was kept of it cannot be read: `kith rule rm %s`, and apply it again",
             job->name, job->name);
     buf_deinit(&state);
+    return status;
+}
+
+/* `head` and `mark` are zeroed where there is none. */
+static int go_on_from(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
+                      const struct bus_stored *mark, struct arena *mem)
+{
+    bool lost = number_in(mark, "Rule-Saves") > number_in(head, "Rule-Saves");
+    /* A state can be made again of its messages, without results. What windows had counted would close twice. */
+    const struct bus_stored *from = lost && job->rule.mode != RULE_STATE ? mark : head;
+
+    job->state_seq = head->seq;
+    job->turn = number_in(head, "Rule-Turn");
+    job->saves = number_in(lost ? mark : head, "Rule-Saves");
+    for (uint32_t i = 0; i < job->spec->from_n; i++) {
+        struct rule_source *source = &job->sources[i];
+
+        if (has_places_for(from, job))
+            source->place = place_in(from, source->subject);
+        if (has_places_for(mark, job))
+            source->acted = place_in(mark, source->subject);
+    }
+    if (lost)
+        kith_tell(
+            "%s: the message bus has lost its latest state: it goes on behind the last message "
+            "that it has acted on, and its windows begin anew",
+            job->name);
+    return from == head && number_in(head, "Rule-Revision") == job->revision
+               ? read_memory(b, job, head, mem)
+               : KITH_DONE;
+}
+
+int rule_job_load(struct bus_link *b, struct rule_job *job)
+{
+    struct arena mem = {0};
+    struct bus_stored head = {0}, mark = {0};
+    bool wrong = bus_bucket_get(b, &mark, BUS_RULE_MARKS, job->name, &mem) == BUS_WRONG ||
+                 bus_bucket_get(b, &head, BUS_RULE_STATE, job->name, &mem) == BUS_WRONG;
+    int status = wrong ? KITH_FAILED : go_on_from(b, job, &head, &mark, &mem);
+
     arena_deinit(&mem);
     return status;
 }
 
 /* ---- saving ---- */
 
-static const char *print_headers(const struct rule_job *job, size_t parts, struct arena *mem)
+/* What the state and the mark have in common. */
+static const char *print_places(const struct rule_job *job, struct arena *mem)
 {
-    struct rule_counts c = rule_run_counts(job->run);
     json_t *places = json_object();
 
-    for (uint32_t i = 0; i < job->sources_n; i++)
-        json_object_set_new(places, arena_str(mem, job->spec->from[i]),
-                            json_integer((json_int_t)job->sources[i].seq));
+    for (uint32_t i = 0; i < job->sources_n; i++) {
+        const struct rule_source *s = &job->sources[i];
+
+        json_object_set_new(
+            places, s->subject,
+            json_pack("[I, I]", (json_int_t)s->place.seq, (json_int_t)s->place.at_ms));
+    }
     char *text = json_dumps(places, JSON_COMPACT);
-    const char *ret = arena_printf(mem,
-                                   "Rule-Revision: %" PRIu64
-                                   "\r\nRule-Places: %s\r\nRule-Parts: %zu\r\nRule-Turn: %" PRIu64
-                                   "\r\nRule-Taken: %" PRIu64 "\r\nRule-Results: %" PRIu64
-                                   "\r\nRule-Late: %" PRIu64 "\r\nRule-Keeps: %zu\r\n"
-                                   "Nats-Expected-Last-Subject-Sequence: %" PRIu64 "\r\n",
-                                   job->revision, text ? text : "{}", parts, job->turn, c.taken,
-                                   c.results, c.late + c.wrong_time, c.panes, job->state_seq);
+    const char *ret = arena_printf(
+        mem, "Rule-Revision: %" PRIu64 "\r\nRule-Saves: %" PRIu64 "\r\nRule-Places: %s\r\n",
+        job->revision, job->saves, text ? text : "{}");
 
     free(text);
     json_decref(places);
     return ret;
+}
+
+static const char *print_headers(const struct rule_job *job, size_t parts, struct arena *mem)
+{
+    struct rule_counts c = rule_run_counts(job->run);
+
+    return arena_printf(mem,
+                        "%sRule-Parts: %zu\r\nRule-Turn: %" PRIu64 "\r\nRule-Taken: %" PRIu64
+                        "\r\nRule-Results: %" PRIu64 "\r\nRule-Late: %" PRIu64
+                        "\r\nRule-Keeps: %zu\r\nNats-Expected-Last-Subject-Sequence: %" PRIu64
+                        "\r\n",
+                        print_places(job, mem), parts, job->turn, c.taken, c.results,
+                        c.late + c.wrong_time, c.panes, job->state_seq);
 }
 
 static int save_parts(struct bus_link *b, const struct rule_job *job, struct bytes state,
@@ -149,27 +198,55 @@ static int save_parts(struct bus_link *b, const struct rule_job *job, struct byt
     return status;
 }
 
+/* Its number, if this is what the key has: a write whose answer was lost is refused when it is repeated. Else 0. */
+static uint64_t seq_of_own(struct bus_link *b, const struct rule_job *job, const char *id,
+                           struct arena *mem)
+{
+    struct bus_stored head = {0};
+
+    bus_renew(b);
+    return bus_bucket_get(b, &head, BUS_RULE_STATE, job->name, mem) == 0 &&
+                   bytes_equal_str(nats_frame_header(head.headers, "Nats-Msg-Id"), id)
+               ? head.seq
+               : 0;
+}
+
 static int save_head(struct bus_link *b, struct rule_job *job, const char *headers,
                      struct bytes payload, struct arena *mem)
 {
     struct bus_refusal refusal = {0};
-    struct nats_frame f;
+    struct ulid drawn = ask_fresh_id();
+    struct ulid_text id = ulid_text(&drawn);
     struct nats_message m = {
         .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s", job->name)),
-        .headers = bytes_str(headers),
+        .headers = bytes_str(arena_printf(mem, "%sNats-Msg-Id: %s\r\n", headers, id.s)),
         .payload = payload};
 
     bus_renew(b);
-    int r = nats_request(b->nats, m, &f, b->until_us);
-    json_t *kept = r ? NULL : bus_accept(f.payload, &refusal);
+    json_t *kept = bus_publish(b, m, &refusal);
 
-    job->state_seq = (uint64_t)json_integer_value(json_object_get(kept, "seq"));
+    job->state_seq = kept ? (uint64_t)json_integer_value(json_object_get(kept, "seq"))
+                          : seq_of_own(b, job, id.s, mem);
     json_decref(kept);
-    if (r)
-        return bus_failed(b, r);
-    return kept ? KITH_DONE
-                : kith_failed("%s: another process runs it, or it was removed: %s", job->name,
-                              refusal.text);
+    if (job->state_seq)
+        return KITH_DONE;
+    return kith_failed(refusal.code == BUS_UNAVAILABLE || !refusal.code
+                           ? "%s: its state cannot be kept: %s"
+                           : "%s: another process runs it, or it was removed: %s",
+                       job->name, refusal.text);
+}
+
+static int save_mark(struct bus_link *b, const struct rule_job *job, struct arena *mem)
+{
+    struct ulid drawn = ask_fresh_id();
+    struct ulid_text id = ulid_text(&drawn);
+    struct bus_letter l = {.subject =
+                               bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", job->name)),
+                           .headers = bytes_str(print_places(job, mem)),
+                           .id = id.s};
+
+    bus_renew(b);
+    return bus_store(b, &l, 1);
 }
 
 int rule_job_save(struct bus_link *b, struct rule_job *job)
@@ -181,6 +258,7 @@ int rule_job_save(struct bus_link *b, struct rule_job *job)
 
     rule_run_save(job->run, &state);
     job->turn = !job->turn;
+    job->saves++;
     struct bytes all = buf_bytes(&state);
     const char *headers = print_headers(job, (all.len + size - 1) / size, &mem);
     int status = save_parts(b, job, all, size, &mem);
@@ -188,7 +266,9 @@ int rule_job_save(struct bus_link *b, struct rule_job *job)
     if (status == KITH_DONE)
         status =
             save_head(b, job, headers, bytes_of(all.data, all.len < size ? all.len : size), &mem);
-    job->changed = false;
+    if (status == KITH_DONE && job->acted)
+        status = save_mark(b, job, &mem);
+    job->changed = job->acted = false;
     job->saved_us = ask_now();
     job->saving_us = job->saved_us - began_us;
     buf_deinit(&state);

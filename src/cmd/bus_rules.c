@@ -92,9 +92,7 @@ int bus_rule_apply(struct kith *k)
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++)
         status = check_sources(&b, &read.specs[i]);
     if (status == KITH_DONE)
-        status = bus_bucket_prepare(&b, BUS_RULES);
-    if (status == KITH_DONE)
-        status = bus_bucket_prepare(&b, BUS_RULE_STATE);
+        status = bus_rule_buckets(&b);
     if (status == KITH_DONE)
         status = bus_dead_stream(&b); /* for what cannot be delivered */
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++) {
@@ -248,7 +246,16 @@ static int remove_services(struct kith *k)
     return status;
 }
 
-/* What it remembered goes, too. */
+/* The mark goes last: until then a rule of the same name does nothing twice. */
+static int forget(struct bus_link *b, const char *name, struct arena *mem)
+{
+    int status = bus_bucket_erase(b, BUS_RULE_STATE, name, mem);
+
+    if (status == KITH_DONE)
+        status = bus_bucket_erase(b, BUS_RULE_STATE, arena_printf(mem, "%s.>", name), mem);
+    return status ? status : bus_bucket_erase(b, BUS_RULE_MARKS, name, mem);
+}
+
 int bus_rule_remove(struct kith *k)
 {
     const char *name = kith_word(k, 0);
@@ -268,11 +275,8 @@ int bus_rule_remove(struct kith *k)
                                .headers = bytes_str("KV-Operation: PURGE\r\nNats-Rollup: sub\r\n"),
                                .id = id.s},
                            1);
-    for (int i = 0; status == KITH_DONE && i < 2; i++)
-        status =
-            bus_do(&b, "STREAM.PURGE", "KV_" BUS_RULE_STATE,
-                   json_pack("{s:o}", "filter",
-                             json_sprintf("$KV." BUS_RULE_STATE ".%s%s", name, i ? ".>" : "")));
+    if (status == KITH_DONE)
+        status = forget(&b, name, &mem);
     if (status == KITH_DONE && !is_any_left(&b, &mem))
         status = remove_services(k);
     bus_close(&b);

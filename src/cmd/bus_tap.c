@@ -108,6 +108,7 @@ int bus_rule_stream(struct bus_link *b, char *ret, size_t size, struct bytes sub
 int bus_bucket_prepare(struct bus_link *b, const char *bucket)
 {
     struct bus_refusal refusal;
+    bool own = bytes_starts(bytes_str(bucket), bytes_str("KITH-"));
     char what[120];
 
     snprintf(what, sizeof(what), "STREAM.INFO.KV_%s", bucket);
@@ -120,7 +121,7 @@ int bus_bucket_prepare(struct bus_link *b, const char *bucket)
         json_pack("{s:o, s:[o], s:s, s:i, s:i, s:s, s:b, s:b, s:b}", "name",
                   json_sprintf("KV_%s", bucket), "subjects", json_sprintf("$KV.%s.>", bucket),
                   "storage", "file", "num_replicas", bus_replicas(b), "max_msgs_per_subject", 1,
-                  "discard", "new", "deny_delete", 1, "allow_rollup_hdrs", 1, "allow_direct", 1);
+                  "discard", "new", "deny_delete", !own, "allow_rollup_hdrs", 1, "allow_direct", 1);
 
     snprintf(what, sizeof(what), "KV_%s", bucket);
     return bus_do(b, "STREAM.CREATE", what, config);
@@ -135,4 +136,41 @@ int bus_bucket_get(struct bus_link *b, struct bus_stored *ret, const char *bucke
 
     /* What was removed leaves a word that it is gone. */
     return r == 0 && nats_frame_header(ret->headers, "KV-Operation").len ? BUS_NONE : r;
+}
+
+/* One by one, never by STREAM.PURGE with a filter: a server of version 2.9.10 that starts does the purges of its log
+ * once more without their filters, and so loses all older messages of the stream, which the other servers keep. */
+int bus_bucket_erase(struct bus_link *b, const char *bucket, const char *key, struct arena *mem)
+{
+    const char *stream = arena_printf(mem, "KV_%s", bucket),
+               *subject = arena_printf(mem, "$KV.%s.%s", bucket, key);
+
+    for (struct bus_stored m = {0};;) {
+        bus_renew(b);
+        int r = bus_stored_next(b, &m, stream, m.seq + 1, subject, mem);
+
+        if (r)
+            return r == BUS_NONE ? KITH_DONE : KITH_FAILED;
+        struct bus_refusal refusal;
+        json_t *done =
+            bus_try(b, arena_printf(mem, "STREAM.MSG.DELETE.%s", stream),
+                    json_pack("{s:I, s:b}", "seq", (json_int_t)m.seq, "no_erase", 1), &refusal);
+
+        json_decref(done);
+        /* It may have been written anew meanwhile, or an answer was lost. */
+        if (!done && (!refusal.code || refusal.code == BUS_UNAVAILABLE))
+            return kith_failed("%s stays in %s: %s", key, bucket, refusal.text);
+    }
+}
+
+int bus_rule_buckets(struct bus_link *b)
+{
+    static const char *const names[] = {BUS_RULES, BUS_RULE_STATE, BUS_RULE_MARKS};
+    int status = KITH_DONE;
+
+    for (size_t i = 0; status == KITH_DONE && i < sizeof(names) / sizeof(*names); i++) {
+        bus_renew(b);
+        status = bus_bucket_prepare(b, names[i]);
+    }
+    return status;
 }

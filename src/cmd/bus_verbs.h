@@ -110,6 +110,9 @@ struct bus_letter {
  * others may have been kept. */
 int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n);
 
+/* One that has an id among its headers, until a stream answers; as bus_try(). */
+json_t *bus_publish(struct bus_link *b, struct nats_message m, struct bus_refusal *ret);
+
 /* Whether no stream takes its subject; while there is no leader, that cannot be told. */
 bool bus_is_for_nobody(struct bus_link *b, struct nats_message m);
 int bus_for_nobody(struct bus_link *b, struct bytes subject); /* says so */

@@ -16,11 +16,11 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
-from fetch import fetched  # noqa: E402
-from nats import Nats, Refused  # noqa: E402
+from nats import Nats, Refused, with_program  # noqa: E402
 
 NET = "127.2.72"
 KILLS = int(os.environ.get("KITH_KILLS", "30"))
@@ -34,6 +34,31 @@ count: 2
 run: {function: [sh, -c, 'sleep 2; cat']}
 functions: {slow.echo: {pure: true}}
 """
+ACTING = """
+rule: calls
+from: deeds
+call: heard.calls
+---
+rule: state
+from: deeds
+key: who
+state: {n: "default(state.n, 0) + 1"}
+bucket: deeds
+---
+rule: window
+from: deeds
+key: who
+window: {gap: 1s}
+idle: 1s
+set: {n: count()}
+to: heard.window
+---
+rule: other
+from: deeds
+where: n < 0
+to: heard.other
+"""
+GAP_S = 10  # without an acknowledgement when a host goes
 
 
 def run(*words):
@@ -139,7 +164,7 @@ class Publisher(Client):
         wait("acknowledgements of " + self.subject, lambda: len(self.acknowledged) > before + 20, 90)
 
     @contextlib.contextmanager
-    def watched(self, what):
+    def watched(self, what, most_s=None):
         self.goes_on()
         first = len(self.acknowledged) - 1
         yield
@@ -147,6 +172,8 @@ class Publisher(Client):
         times = self.acknowledged[first:]
         gaps = sorted(b - a for a, b in zip(times, times[1:]))
         print("%s: at most %.2f s without an acknowledgement, usually %.2f s" % (what, gaps[-1], gaps[len(gaps) // 2]), flush=True)
+        if most_s and gaps[-1] > most_s:
+            raise Failed("%s: more than %d s without an acknowledgement" % (what, most_s))
 
 
 class Idler(Client):
@@ -213,11 +240,10 @@ def nothing_is_lost(cluster):
     print("%d messages and %d dead letters, each once" % (sent, rotten), flush=True)
 
 
-def begin(cluster, hosts):
-    first, *_ = [peer.start("--messages") for peer in cluster.peers[:hosts]]
+def begin(cluster, hosts, *flags):
+    first, *_ = [peer.start("--messages", *flags) for peer in cluster.peers[:hosts]]
     wait("the service", lambda: any(s["name"] == "kith-nats" for s in first.ask("services")), 60)
-    program = fetched(["nats-server"], "usr/sbin/nats-server")
-    path = written(cluster, "bus.yaml", first.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % program))
+    path = written(cluster, "bus.yaml", with_program(first.kith("service", "kith-nats", "--file"), cluster.folder))
     kith(cluster, "apply", path, "--wait", "--timeout", "60s")
     kith(cluster, "messages", cluster.folder)
     kith(cluster, "stream", "new", "LOAD", "load")
@@ -233,7 +259,7 @@ def one_becomes_three(cluster):
         peer.start("--messages")
     cluster.wait_alive(60)
     told = set()
-    with cluster.load.watched("growing"), begun(cluster, "messages", "grow", os.path.join(cluster.folder, "copy")) as grow:
+    with cluster.load.watched("growing", GAP_S), begun(cluster, "messages", "grow", os.path.join(cluster.folder, "copy")) as grow:
         while grow.poll() is None:
             told.add(cluster.kith("send", "load", "1000000000", addr=cluster.peers[1].socket, check=False).stderr)
         expect("its status", grow.returncode, 0)
@@ -245,7 +271,7 @@ def one_becomes_three(cluster):
 def daemons_are_upgraded(cluster):
     """All daemons end and start again in turn, and the servers stay."""
     pids = sorted(i["pid"] for i in instances(cluster, "kith-nats"))
-    with cluster.load.watched("a rolling upgrade"):
+    with cluster.load.watched("a rolling upgrade", GAP_S):
         for peer in cluster.running():
             peer.signal(signal.SIGTERM)
             peer.wait_end(30)
@@ -331,6 +357,67 @@ def clients_change_their_server(cluster):
     nothing_is_lost(cluster)
 
 
+class Witness(Client):
+    """Answers the calls of rules, and notes what it is told."""
+
+    def __init__(self, cluster):
+        self.heard = []
+        self.nats = None
+        super().__init__(cluster)
+
+    def step(self, nats):
+        if nats is not self.nats:
+            nats.subscribe("heard.>")
+            nats.flush()
+            self.nats = nats
+        with contextlib.suppress(TimeoutError):
+            message = nats.next()
+            self.heard.append((message.subject, json.loads(message.payload)["n"]))
+            if message.reply:
+                nats.publish(message.reply, b"{}")
+
+
+def copies_of(cluster, stream):
+    """How many messages each server has of it."""
+    def count(server):
+        with urllib.request.urlopen("http://%s:%d/jsz?streams=1" % (server["addr"], server["ports"]["http"]), timeout=5) as answer:
+            accounts = json.load(answer)["account_details"]
+        return next(s["state"]["messages"] for a in accounts for s in a.get("stream_detail", []) if s["name"] == stream)
+
+    return [count(server) for server in instances(cluster, "kith-nats")]
+
+
+def rules_do_nothing_twice(cluster):
+    """Their states outlast the removal of another rule and a crash; and when the bus loses them all the same, nothing is repeated."""
+    def did(n):
+        kith(cluster, "send", "deeds", '{"who": "ann", "n": %d}' % n)
+        wait("a call and a window", lambda: len(witness.heard) >= 2 * n, 90)
+        wait("the state", lambda: json.loads(kith(cluster, "receive", "KV_deeds")) == {"n": n}, 60)
+        wait("all is kept", lambda: [r.get("keeps") for r in json.loads(kith(cluster, "-o", "json", "rule", "list"))
+                                     if r["rule"] == "window" and r.get("results")] == [0], 60)
+        expect("each once", sorted(witness.heard), [("heard.calls", k + 1) for k in range(n)] + [("heard.window", 1)] * n)
+
+    witness = Witness(cluster)
+    kith(cluster, "stream", "new", "DEEDS", "deeds")
+    kith(cluster, "rule", "apply", written(cluster, "acting.yaml", ACTING), "--since", "1h")
+    wait("the witness", lambda: witness.nats, 30)
+    did(1)
+    kith(cluster, "rule", "rm", "other")
+    for victim in instances(cluster, "kith-nats"):
+        os.kill(victim["pid"], signal.SIGKILL)
+        wait("its end is known", lambda victim=victim: victim["pid"] not in [i["pid"] for i in instances(cluster, "kith-nats")], 30, 0.2)
+        whole_again(cluster)
+        wait("all servers have the three states", lambda: copies_of(cluster, "KV_KITH-RULE-STATE") == [3, 3, 3], 30, 0.5)
+    kith(cluster, "stop", "kith-rules")
+    wait("its end", lambda: not instances(cluster, "kith-rules"), 60)
+    with connect(cluster, 30) as nats:
+        nats.stream("STREAM.DELETE.KV_KITH-RULE-STATE")
+    kith(cluster, "start", "kith-rules")
+    did(2)
+    for name in ("calls", "state", "window"):
+        kith(cluster, "rule", "rm", name)
+
+
 def advisories_are_lost(cluster):
     """Letters are moved although nobody has heard that they died."""
     kith(cluster, "stop", "kith-bus")
@@ -366,7 +453,7 @@ def a_host_is_replaced(cluster):
     """A host is gone for good, and another takes its place."""
     lost, spare = cluster.peers[2:]
     slot = next(i["slot"] for i in instances(cluster, "kith-nats") if i["addr"] == lost.addr)
-    with cluster.load.watched("a host replaced"):
+    with cluster.load.watched("a host replaced", GAP_S):
         lost.kill_host()
         spare.start("--messages")
         cluster.wait_alive(60)
@@ -432,7 +519,7 @@ def the_disks_are_full(cluster):
 
 
 STEPS = (one_becomes_three, daemons_are_upgraded, servers_are_restarted, processes_are_killed, advisories_are_lost, the_power_fails,
-         a_host_is_replaced, a_client_never_reads, the_disks_are_full, clients_change_their_server)
+         rules_do_nothing_twice, a_host_is_replaced, a_client_never_reads, the_disks_are_full, clients_change_their_server)
 
 
 def main():

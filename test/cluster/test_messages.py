@@ -12,8 +12,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
-from fetch import fetched, for_services  # noqa: E402
-from nats import Nats, Refused  # noqa: E402
+from fetch import fetched  # noqa: E402
+from nats import Nats, Refused, with_program  # noqa: E402
 
 NET = "127.2.71"
 WRITING = threading.Lock()  # the files of the key
@@ -82,8 +82,7 @@ def it_starts_by_itself(cluster):
     except Failed as e:
         expect("not yet", "it starts once the hosts" in str(e), True)
     wait("the service", lambda: any(s["name"] == "kith-nats" for s in peer.ask("services")), 60)
-    server = for_services(fetched(["nats-server"], "usr/sbin/nats-server"), cluster.folder)
-    text = peer.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % server)
+    text = with_program(peer.kith("service", "kith-nats", "--file"), cluster.folder)
     apply(cluster, text, "--wait", "--timeout", "60s")
     expect("hosts", len({i["node"] for i in peer.ask("instances", "kith-nats")}), 3)
     servers, seed, authority = bus(cluster)
@@ -285,6 +284,12 @@ rule: more
 from: numbers.>
 where: n == 399
 do: [scale, till, "2"]
+---
+rule: patient
+from: numbers.>
+where: n == 2
+call: late.answer
+to: even.answer
 """
 
 
@@ -297,18 +302,27 @@ def rules_follow_streams(cluster):
     peer.kith("stream", "new", "NUMBERS", "numbers.>")
     peer.kith("stream", "new", "EVEN", "even.>")
     servers, seed, authority = bus(cluster)
-    with Nats(servers[0], seed, authority) as client:
+    with Nats(servers[0], seed, authority) as client, Nats(servers[0], seed, authority, timeout=60) as worker:
+        worker.subscribe("late.answer")
+        worker.flush()
         count(client, range(100))
         found = peer.kith("rule", "test", path, "--since", "1h", timeout=60).splitlines()
-        expect("tried", (len(found) >= 50, found[1]), (True, 'even.a {"n": 2, "word": "a", "half": 1}'))
+        expect("tried", (len(found) >= 50, 'even.a {"n": 2, "word": "a", "half": 1}' in found), (True, True))
         peer.kith("rule", "apply", path, "--since", "1h", timeout=60)
-        wait("the first results", lambda: results(client) >= 50, 60)
-        count(client, range(100, 200))
+        asked = worker.next()
+        count(client, range(100, 150))
+        wait("results of the others while one waits for its call", lambda: results(client) >= 75, 60)
+        worker.publish(asked.reply, b'{"half": -2}')
+        worker.flush()
+        wait("the answer", lambda: '"half": -2' in peer.kith("receive", "EVEN", timeout=60), 60)
+        worker.socket.close()
+        peer.kith("rule", "rm", "patient")
+        count(client, range(150, 200))
         os.kill(peer.ask("instances", "kith-rules")[0]["pid"], signal.SIGKILL)
         count(client, range(200, 400))
-        wait("all results", lambda: results(client) >= 201, 60)
+        wait("all results", lambda: results(client) >= 202, 60)
     lines = peer.kith("receive", "EVEN", timeout=60).splitlines()
-    expect("each once", sorted(json.loads(line).get("half", -1) for line in lines), [-1, *range(200)])
+    expect("each once", sorted(json.loads(line).get("half", -1) for line in lines), [-2, -1, *range(200)])
     wait("a state of all messages", lambda: json.loads(peer.kith("receive", "KV_totals", timeout=60)) == {"n": 400, "sum": 79800}, 60)
     wait("it scales", lambda: [s["count"] for s in peer.ask("services") if s["name"] == "till"] == [2], 60)
     for rule in ("sums", "lonely", "totals", "more"):
