@@ -23,7 +23,7 @@ from bench_keys import keys  # noqa: E402
 from bench_lookup import INSTANCES, lookup  # noqa: E402
 from bench_membership import IDLE_S, PARTS, PAUSES_S, SIZES, membership  # noqa: E402
 from bench_mesh import mesh  # noqa: E402
-from bench_messages import messages  # noqa: E402
+from bench_messages import PARTS as MESSAGE_PARTS, messages  # noqa: E402
 from bench_place import place  # noqa: E402
 from bench_profile import profile  # noqa: E402
 from bench_rows import Rows  # noqa: E402
@@ -68,7 +68,7 @@ def compare_membership(options):
 BENCHES = {"failover": of_kith(failover, 5), "membership": compare_membership, "idle": of_kith(idle, 3),
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
            "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
-           "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": of_kith(messages, 5),
+           "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": messages,
            "released": of_kith(released, 7), "rules": rules, "graph": graph}
 
 
@@ -103,13 +103,19 @@ def options_of(arguments):
     parser.add_argument("-o", choices=["table", "json"], default="table", dest="format")
     parser.add_argument("--rounds", type=int)
     parser.add_argument("--n", type=sizes, default=list(SIZES))
-    parser.add_argument("--rows", type=words(PARTS), default=list(PARTS))
+    parser.add_argument("--rows")
     parser.add_argument("--sides", type=words(("serf", "kith")), default=["serf", "kith"])
     parser.add_argument("--seconds", type=float, default=IDLE_S)
     parser.add_argument("--pause-seconds", type=float, default=PAUSES_S)
     parser.add_argument("--instances", type=instances, default=list(INSTANCES))
     parser.add_argument("--alone", action="store_true")
-    return parser.parse_args(arguments)
+    options = parser.parse_args(arguments)
+    known = MESSAGE_PARTS if options.name == "messages" else PARTS
+    try:
+        options.rows = words(known)(options.rows) if options.rows else list(known)
+    except argparse.ArgumentTypeError as e:
+        parser.error("argument --rows: %s" % e)
+    return options
 
 
 def ended(*_):

@@ -9,6 +9,7 @@ from typing import Any
 
 from bench_rows import Rows
 from cluster import ROOT, Cluster, Peer, wait
+from nats import with_program
 
 TIMES = 300
 SUBJECT = "bench.echo"
@@ -53,13 +54,13 @@ def folder_for(cluster: Cluster, peer: Peer, name: str, server: str) -> str:
     return folder
 
 
-def start(cluster: Cluster, program: str) -> list[str]:
-    """Three servers; their addresses."""
+def start(cluster: Cluster) -> list[str]:
+    """The bus; the addresses of its servers."""
     peer = cluster.peers[0]
     wait("the service", lambda: any(s["name"] == "kith-nats" for s in peer.ask("services")), 60)
     path = os.path.join(cluster.folder, "bus.yaml")
     with open(path, "w", encoding="utf-8") as f:
-        f.write(peer.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % program))
+        f.write(with_program(peer.kith("service", "kith-nats", "--file"), cluster.folder))
     peer.kith("apply", path, "--wait", "--timeout", "60s", timeout=90)
     return peer.kith("messages", cluster.folder, "--force").split("--server ")[1].split()[0].split(",")
 
@@ -92,11 +93,11 @@ def measure(rows: Rows, rounds: int, way: str, folder: str, cluster: Cluster) ->
             many.kith_values.append(ours.ask_us(hundred))
 
 
-def calls(rows: Rows, rounds: int, program: str) -> None:
+def calls(rows: Rows, rounds: int) -> None:
     with Cluster(3) as cluster:
         cluster.start("--messages")
         cluster.wait_alive(60)
-        servers = start(cluster, program)
+        servers = start(cluster)
         here = folder_for(cluster, cluster.peers[0], "here", servers[0])
         there = folder_for(cluster, cluster.peers[0], "there", servers[1])
         answers = [os.path.join(ROOT, "build/test/bench/bench-calls"), "answer", SUBJECT]

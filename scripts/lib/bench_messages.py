@@ -1,23 +1,33 @@
 """The message bus that Kith runs beside a nats-server started by hand: acknowledged messages a second, on the same disk. And the cache."""
 from __future__ import annotations
 
+import argparse
+import contextlib
 import os
 import subprocess
+import threading
 import time
+from collections.abc import Iterator
 
 from bench_rows import Rows
-from bench_calls import calls
+from bench_calls import calls, start
 from cluster import ROOT, Cluster, Failed, Peer, wait
-from fetch import fetched
+from fetch import fetched, for_services
 from foreign import Foreign
-from nats import Nats, Refused
+from nats import Nats, Refused, server_program
 
-MESSAGES, IN_FLIGHT, LETTERS = 20000, 64, 5000
+PARTS = ("rate", "dead", "calls", "stop", "cache")
+MESSAGES, IN_FLIGHT, LETTERS = 2000, 64, 5000
+TURNS = 9  # of so many messages, in each round
 PAYLOAD = b"x" * 200
 SHARE = 0.95
 DEAD_US = 500  # 2,000 a second
+STOP_MS = 100
+REPEAT_S = 0.02  # after which a message without an answer is sent again, with its id
+AFTER = 200  # acknowledgements by another server
+TLS = 'tls {{cert_file: "{0}", key_file: "{0}"}}\n'
 CONF = """
-port: 4333
+port: %d
 host: %s
 jetstream {store_dir: "%s", max_memory_store: 64MB, max_file_store: 10GB}
 """
@@ -72,27 +82,20 @@ def read(cluster: Cluster, name: str) -> str:
         return f.read().strip()
 
 
-def by_kith(cluster: Cluster, program: str) -> Nats:
-    peer = cluster.peers[0]
-    wait("the service", lambda: any(s["name"] == "kith-nats" for s in peer.ask("services")), 60)
-    path = os.path.join(cluster.folder, "bus.yaml")
-    with open(path, "w", encoding="utf-8") as f:
-        f.write(peer.kith("service", "kith-nats", "--file").replace("[nats-server,", "[%s," % program))
-    peer.kith("apply", path, "--wait", "--timeout", "60s", timeout=90)
-    server = peer.kith("messages", cluster.folder).split("--server ")[1].split()[0]
-    return Nats(server, read(cluster, "messages.nk"), read(cluster, "messages-ca.pem"))
+def connect(cluster: Cluster, server: str, timeout: float = 30) -> Nats:
+    return Nats(server, read(cluster, "messages.nk"), read(cluster, "messages-ca.pem"), timeout=timeout)
 
 
-def connected(server: str) -> Nats | None:
+def connected(server: str, authority: str) -> Nats | None:
     try:
-        return Nats(server)
+        return Nats(server, authority=authority)
     except (OSError, Refused):
         return None
 
 
 def start_redis(cluster: Cluster) -> None:
     """By the ready file, with Debian's program, which is unpacked here."""
-    program = fetched(["redis-server", "redis-tools"], "usr/bin/redis-server")
+    program = for_services(fetched(["redis-server", "redis-tools"], "usr/bin/redis-server"), cluster.folder)
     with open(os.path.join(ROOT, "deploy/examples/cache.yaml"), encoding="utf-8") as f:
         text = f.read().replace("[redis-server,", "[%s," % program)
     path = os.path.join(cluster.folder, "cache.yaml")
@@ -120,27 +123,115 @@ def cache(rows: Rows, rounds: int, cluster: Cluster) -> None:
     rows.add("cache, Zipf (1.0), 1,000,000 keys", "misses with room for a tenth", "%", cached("zipf", "1000000", "10000000")[0], must=20)
 
 
-def messages(rows: Rows, rounds: int) -> None:
-    """By turns, so that both meet the same neighbours."""
-    program = fetched(["nats-server"], "usr/sbin/nats-server")
+@contextlib.contextmanager
+def bare(cluster: Cluster, port: int, encrypted: bool) -> Iterator[Nats]:
+    """A server that is started by hand, on the same disk; `encrypted`: with the certificate of Kith's."""
+    peer, name = cluster.peers[0], "bare%d" % port
+    store, conf = os.path.join(cluster.folder, name), os.path.join(cluster.folder, name + ".conf")
+    os.makedirs(store)
+    subprocess.run(["chattr", "+SD", store], check=False, capture_output=True)  # as Kith does for its own
+    with open(conf, "w", encoding="utf-8") as f:
+        f.write(CONF % (port, peer.addr, store) + (TLS.format(os.path.join(peer.data, "kith-nats/0/server.pem")) if encrypted else ""))
+    with Foreign(cluster, name, [server_program(cluster.folder), "-c", conf], unprivileged=False):
+        authority = read(cluster, "messages-ca.pem") if encrypted else ""
+        with wait("the other", lambda: connected("%s:%d" % (peer.addr, port), authority), 20) as client:
+            yield client
+
+
+def rate(rows: Rows, rounds: int, cluster: Cluster, ours: Nats) -> None:
+    """In short turns and in changing order: the disk decides, and its pace changes within seconds."""
+    case, must = "200 B, 64 in flight, synced", round(1 / SHARE, 3)
+    same = rows.row(case, "an acknowledged message, both by TLS", "us", must=must, versus="nats-server")
+    clear = rows.row(case, "the same, the other in the clear", "us", must=must, versus="nats-server")
+    with bare(cluster, 4333, encrypted=True) as encrypted, bare(cluster, 4334, encrypted=False) as plain:
+        sides = [(ours, same.kith_values), (encrypted, same.peer_values), (plain, clear.peer_values)]
+        for turn in range(TURNS * rounds):
+            for client, values in sides[turn % 3:] + sides[:turn % 3]:
+                values.append(each_us(client))
+    clear.kith_values = same.kith_values
+
+
+def acknowledged(client: Nats, number: int) -> bool:
+    """False: there was no answer in time, as while leaders change, or a refusal."""
+    reply = "%s.%d" % (client.inbox, number)
+    client.publish_once("load", PAYLOAD, reply, str(number))
+    with contextlib.suppress(TimeoutError):
+        while (answer := client.next()).subject != reply:
+            pass
+        if b'"seq"' in answer.payload:
+            return True
+        time.sleep(REPEAT_S)
+    return False
+
+
+def stop_ms(cluster: Cluster, first: int) -> float:
+    """The longest time without an acknowledgement while the stream's leader is restarted, for a client that is connected to it."""
+    def leader() -> str:
+        with connect(cluster, cluster.peers[0].addr + ":4222", 2) as client:
+            group = client.stream("STREAM.INFO.LOAD")["cluster"]
+        return str(group["leader"]) if [r["current"] for r in group.get("replicas", [])] == [True, True] else ""
+
+    def settled() -> str:
+        with contextlib.suppress(OSError, ValueError, KeyError):
+            return leader()
+        return ""
+
+    peer = cluster.peers[0]
+    wait("three servers", lambda: [i["state"] for i in peer.ask("instances", "kith-nats")] == ["running"] * 3, 60, 0.2)
+    slot = wait("a leader", settled, 60, 0.2).rsplit("-", 1)[1]
+    servers = sorted(peer.ask("instances", "kith-nats"), key=lambda i: str(i["slot"]) != slot)
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(connect(cluster, i["addr"] + ":4222")) for i in servers[:2]]
+        for client in clients:
+            client.socket.settimeout(REPEAT_S)
+        restart = threading.Timer(0.2, peer.kith, ("restart", "kith-nats/" + slot))
+        restart.start()
+        times, after = [time.monotonic()], 0
+        while after < AFTER:
+            if time.monotonic() > times[0] + 60:
+                raise Failed("no acknowledgements after a planned stop")
+            try:
+                if acknowledged(clients[0], first + len(times)):
+                    times.append(time.monotonic())
+                    after += len(clients) == 1
+            except (Refused, OSError):
+                if len(clients) == 1:
+                    raise
+                del clients[0]
+        restart.join()
+    wait("a new one", lambda: servers[0]["pid"] not in [i.get("pid") for i in peer.ask("instances", "kith-nats")], 60, 0.2)
+    return 1000 * max(b - a for a, b in zip(times, times[1:]))
+
+
+def stops(rows: Rows, rounds: int) -> None:
+    with Cluster(3) as cluster:
+        cluster.start("--messages")
+        cluster.wait_alive(60)
+        start(cluster)
+        wait("a leader", lambda: cluster.peers[0].kith("stream", "new", "LOAD", "load"), 60)
+        for n in range(2 * rounds):
+            rows.add("3 servers, the leader restarts", "time without an acknowledgement", "ms", stop_ms(cluster, n * 1000000), must=STOP_MS)
+
+
+def of_one_server(rows: Rows, rounds: int, parts: list[str]) -> None:
     with Cluster(1) as cluster:
         cluster.start("--messages")
         cluster.wait_alive(60)
-        cache(rows, rounds, cluster)
-        with by_kith(cluster, program) as ours:
-            store = os.path.join(cluster.folder, "bare")
-            os.makedirs(store)
-            subprocess.run(["chattr", "+SD", store], check=False, capture_output=True)  # as Kith does for its own
-            conf = os.path.join(cluster.folder, "bare.conf")
-            with open(conf, "w", encoding="utf-8") as f:
-                f.write(CONF % (cluster.peers[0].addr, store))
-            server = cluster.peers[0].addr + ":4333"
-            row = rows.row("200 B, 64 in flight, synced", "an acknowledged message", "us", must=round(1 / SHARE, 2), versus="nats-server")
-            with Foreign(cluster, "bare", [program, "-c", conf], unprivileged=False):
-                with wait("the other", lambda: connected(server), 20) as other:
-                    for _ in range(rounds):
-                        row.peer_values.append(each_us(other))
-                        row.kith_values.append(each_us(ours))
-            for _ in range(rounds):
+        if "cache" in parts:
+            cache(rows, rounds, cluster)
+        with connect(cluster, start(cluster)[0]) as ours:
+            if "rate" in parts:
+                rate(rows, rounds, cluster, ours)
+            for _ in range(rounds if "dead" in parts else 0):
                 rows.add("200 B, synced", "a dead letter moved", "us", dead_us(cluster.peers[0], ours), must=DEAD_US)
-    calls(rows, rounds, program)
+
+
+def messages(options: argparse.Namespace) -> Rows:
+    rows, rounds = Rows(options.name), options.rounds or 5
+    if {"cache", "rate", "dead"} & set(options.rows):
+        of_one_server(rows, rounds, options.rows)
+    if "calls" in options.rows:
+        calls(rows, rounds)
+    if "stop" in options.rows:
+        stops(rows, rounds)
+    return rows
