@@ -7,6 +7,7 @@
 #include "control/commands/revise.h"
 #include "control/commands/reword.h"
 #include "control/commands/vet.h"
+#include "control/commands/vet_affinity.h"
 #include "control/control_internal.h"
 #include "control/placement/hold.h"
 #include "trust/access_text.h"
@@ -157,6 +158,11 @@ bool rename_vet(struct draft *r, const struct service *s, struct bytes name)
     else if (!catalog_find(c, name) && vet_closes_cycle(c, s, name))
         buf_printf(&r->text,
                    "what it needs waits for a service " BYTES_FMT ": that would be a circle",
+                   BYTES_ARG(name));
+    else if (!catalog_find(c, name) && spec && vet_affinity_closes_circle(c, spec, name))
+        buf_printf(&r->text,
+                   "what it is to be with waits for a service " BYTES_FMT
+                   ": that would be a circle",
                    BYTES_ARG(name));
     return r->text.len == said && rename_is_free(r, name, s) && vet_realms(r, s, name) &&
            vet_allowed(r, s, name) && vet_roles(r, s, name);

@@ -327,6 +327,8 @@ static void add_waiting(struct graph *g, const struct catalog *c, const struct a
 bool vet_cycles(const struct catalog *c, const struct apply *request, const struct ulid *ids,
                 struct vet_error *err)
 {
+    if (!vet_affinity(c, request, err))
+        return false;
     struct graph *g = graph_without(c, request, ids);
     bool ok = true;
 
@@ -436,7 +438,7 @@ bool vet_apply(const struct catalog *c, const struct apply *request, const struc
             return false;
         }
     }
-    return vet_affinity(c, request, err) && vet_cycles(c, request, ids, err);
+    return vet_cycles(c, request, ids, err);
 }
 
 bool vet_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name)

@@ -21,7 +21,8 @@ struct vet_error {
 /* ids[i] is what specs[i] is in the registry, or will be. True: fine. */
 bool vet_apply(const struct catalog *c, const struct apply *request, const struct ulid *ids,
                struct vet_error *err);
-/* Of that, only whether what they need would go in a circle. An edge that is held out already may stay. */
+/* Of that, only whether what they need would go in a circle, or their rules about others could not be kept. An edge
+ * that is held out already may stay. */
 bool vet_cycles(const struct catalog *c, const struct apply *request, const struct ulid *ids,
                 struct vet_error *err);
 /* Its instances would go on beside the runs of a job, or be taken for one. */

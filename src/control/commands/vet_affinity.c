@@ -117,3 +117,15 @@ bool vet_affinity(const struct catalog *c, const struct apply *request, struct v
     }
     return true;
 }
+
+bool vet_affinity_closes_circle(const struct catalog *c, const struct service_spec *spec,
+                                struct bytes name)
+{
+    struct affinity_group g;
+    uint32_t k = 0;
+
+    affinity_group(&(struct affinity_view){.catalog = c}, spec, &g);
+    while (k < g.count && !affinity_says(c, g.members[k], AFFINITY_KIND_WITH, name))
+        k++;
+    return k < g.count;
+}

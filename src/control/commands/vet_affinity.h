@@ -8,5 +8,8 @@
 
 /* Of the request's services, and of all others that are to be with one of them. False: `err` says why not. */
 bool vet_affinity(const struct catalog *c, const struct apply *request, struct vet_error *err);
+/* Something that the service is to be with is to be with a service of this name, which it is to get. */
+bool vet_affinity_closes_circle(const struct catalog *c, const struct service_spec *spec,
+                                struct bytes name);
 
 #endif

@@ -47,7 +47,13 @@ static bool stays(struct trying *w, const struct slot *slot)
         if (regroup_moves(w->spec) &&
             choice_best(w->place, w->context, w->turn, &v, &w->tally, &fitting))
             return false;
+        const struct service_spec *other = affinity_find(
+            &(struct affinity_view){&w->context->catalog, w->tally.applied, w->tally.applied_n},
+            h->objection.other);
+
         colocation_print(&why, &h->objection);
+        if (h->objection.kind == AFFINITY_KIND_NOT_WITH && other && regroup_moves(other))
+            buf_str(&why, "; that one moves if another host can take it");
     }
     tell(w, slot, WHAT_IF_STAYS, &p->row.node, buf_bytes(&why));
     buf_deinit(&why);

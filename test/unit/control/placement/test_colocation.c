@@ -241,7 +241,7 @@ static void test_a_new_rule_moves_what_has_no_data(void **state)
     db.data = DATA_KIND_STATE;
     ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct,
         &(struct get_what_if){.specs = &db, .specs_n = 1});
-    answers(w, "though that host has batch");
+    answers(w, "though that host has batch, which place.not_with names; that one moves if");
     size_t at = world_log_end(w);
 
     apply(w, db);
@@ -431,6 +431,28 @@ static void test_what_no_cluster_could_keep_is_refused(void **state)
     world_free(w);
 }
 
+static void test_no_other_command_closes_a_circle(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+
+    apply(w, ruled(w, "m", 1, AFFINITY_KIND_WITH, "later"));
+    apply(w, ruled(w, "k", 1, AFFINITY_KIND_WITH, "m"));
+    change(w, (struct change){.kind = COMMAND_KIND_RENAME,
+                              .service = bytes_str("k"),
+                              .name = bytes_str("later")});
+    assert_true(world_refused(w, "that would be a circle"));
+    apply(w, plain("a", 1));
+    apply(w, ruled(w, "b", 1, AFFINITY_KIND_WITH, "a"));
+    apply(w, plain("b", 1));
+    struct ulid loosened = world_service(w, 0, "b")->row.command;
+
+    apply(w, ruled(w, "a", 1, AFFINITY_KIND_WITH, "b"));
+    change(w, (struct change){.kind = COMMAND_KIND_UNDO, .command = loosened});
+    assert_true(world_refused(w, "goes in a circle"));
+    world_free(w);
+}
+
 #define STORY_SERVICES 5
 static const char *const names[STORY_SERVICES] = {"s0", "s1", "s2", "s3", "s4"};
 
@@ -504,6 +526,7 @@ int main(void)
         cmocka_unit_test(test_it_does_not_displace_whom_it_is_to_be_with),
         cmocka_unit_test(test_a_job_goes_by_them_and_says_when_it_cannot),
         cmocka_unit_test(test_what_no_cluster_could_keep_is_refused),
+        cmocka_unit_test(test_no_other_command_closes_a_circle),
         cmocka_unit_test(test_stories),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
