@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#define GUESSES   5u /* steps of a search by the numbers, before it halves what is left */
+#define NEAR      4u /* elements to either side of the first guess, among which most searches end */
 #define SHEET_MIN 4u
 #define SHEET_STEP                                                                                 \
     8u /* by which one grows that is large already: a split leaves room for so many in each half */
@@ -59,21 +61,38 @@ static uint32_t find_compared(const struct sheet *sheet, const struct sorted_lis
     return low;
 }
 
+/* Where among n elements, whose numbers are spread evenly between `from` and `to`, the key should be. */
+static uint32_t guess(uint64_t key, uint64_t from, uint64_t to, uint32_t n)
+{
+    uint64_t gap = (to - from) / n; /* from one to the next, on average */
+
+    if (gap == 0)
+        return n / 2;
+    uint64_t at = key > from ? (key - from) / gap : 0;
+
+    return at < n ? (uint32_t)at : n - 1;
+}
+
+/* So that the steps of a search wait for memory together, and not one after another. */
+static void fetch_near(const struct sheet *sheet, uint32_t at)
+{
+    for (uint32_t i = at > NEAR ? at - NEAR : 0; i <= at + NEAR && i < sheet->n; i++)
+        __builtin_prefetch(sheet->at[i]);
+}
+
 /* The numbers of most sheets are spread evenly (they are hashes), so the first steps go where the key should be; each
- * step costs a line of memory. */
+ * step costs a line of memory. Once the key is found that is its neighbour, which ends the search. */
 static uint32_t find_ordered(const struct sheet *sheet, const struct sorted_list_rule *rule,
                              const void *wanted, uint64_t end)
 {
     uint64_t from = sheet->first, to = end, key = *(const uint64_t *)wanted;
     uint32_t low = 0, high = sheet->n;
 
-    for (int step = 0; low < high; step++) {
-        uint32_t mid = low + (high - low) / 2;
+    for (unsigned step = 0; low < high; step++) {
+        uint32_t mid = low + (step < GUESSES ? guess(key, from, to, high - low) : (high - low) / 2);
 
-        uint64_t gap = (to - from) / (high - low); /* from one to the next, on average */
-
-        if (step < 3 && key > from && key < to && gap > 0 && (key - from) / gap < high - low)
-            mid = low + (uint32_t)((key - from) / gap);
+        if (step == 0)
+            fetch_near(sheet, mid);
         uint64_t at = rule->order(sheet->at[mid]);
 
         if (at < key || (at == key && rule->compare && rule->compare(sheet->at[mid], wanted) < 0)) {
