@@ -349,7 +349,10 @@ static bool admit(struct visit *v)
         return false;
     if (v->by_roles && !v->by_http && !admin)
         in->sift = sieve_answer;
-    bool good = (admin && !changes) || judge(v, &n, changes);
+    /* An admin's change is looked into only for its line, and for the limits that roles can have. */
+    bool matters =
+        changes && (v->by_roles || recording_wants(v->control->context.audit, in->envelope->kind));
+    bool good = (admin && !matters) || judge(v, &n, changes);
 
     arena_deinit(&n.mem);
     if (good && v->by_roles && !v->by_http && in->envelope->kind == WIRE_SUBSCRIBE &&
