@@ -58,6 +58,18 @@ void arena_reset(struct arena *a)
     a->head->len = 0;
 }
 
+void arena_adopt(struct arena *a, struct arena *from)
+{
+    struct arena_block **end = &from->head;
+
+    while (*end)
+        end = &(*end)->next;
+    *end = a->head;
+    a->head = from->head;
+    a->used_bytes += from->used_bytes;
+    *from = (struct arena){0};
+}
+
 void arena_reserve(struct arena *a, size_t size)
 {
     if (!a->head || a->head->cap - a->head->len < size)

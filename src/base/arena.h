@@ -17,6 +17,8 @@ struct arena {
 
 void arena_deinit(struct arena *a);
 void arena_reset(struct arena *a); /* keeps one block for the next use */
+/* All that `from` has handed out stays where it is, and is freed with `a`. `from` is empty afterwards. */
+void arena_adopt(struct arena *a, struct arena *from);
 /* Makes room for exactly so much, for an arena of known size that is kept: a block is larger else. */
 void arena_reserve(struct arena *a, size_t size);
 /* What an allocation of this size takes. */

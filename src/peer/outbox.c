@@ -88,12 +88,10 @@ void outbox_pass(struct outbox *o, struct effects *from, struct effects *ret)
             keep(o, effect);
     }
     from->count = due;
-    if (ret->count == 0) { /* of nearly every step */
+    if (ret->count == 0) /* of nearly every step */
         effects_swap(from, ret);
-        return;
-    }
-    for (size_t i = 0; i < due; i++)
-        effects_add(ret, &from->items[i]);
+    else
+        effects_move(ret, from);
 }
 
 void outbox_stored(struct outbox *o, uint64_t token, struct effects *ret)
@@ -102,9 +100,8 @@ void outbox_stored(struct outbox *o, uint64_t token, struct effects *ret)
     o->stored = token;
     while (o->first && o->first->token <= token) {
         struct waiting *w = o->first;
-        for (size_t i = 0; i < w->effects.count; i++)
-            effects_add(ret, &w->effects.items[i]);
         o->count -= w->effects.count;
+        effects_move(ret, &w->effects);
         o->first = w->next;
         if (!o->first)
             o->last = NULL;

@@ -24,6 +24,18 @@ void effects_swap(struct effects *a, struct effects *b)
     *b = former;
 }
 
+void effects_move(struct effects *e, struct effects *from)
+{
+    if (e->count + from->count > e->cap) {
+        e->cap = 2 * (e->count + from->count);
+        e->items = mem_grow(e->items, e->cap, sizeof(*e->items));
+    }
+    for (size_t i = 0; i < from->count; i++)
+        e->items[e->count++] = from->items[i];
+    arena_adopt(&e->mem, &from->mem);
+    from->count = 0;
+}
+
 uint64_t effects_wait(struct effects *e, uint64_t token)
 {
     uint64_t former = e->wait;

@@ -224,10 +224,8 @@ static uint32_t entries_of(uint32_t ports_n)
 }
 
 /* At most so many endpoints are to be reported. */
-static size_t endpoints_max(const struct endpoint_set *ep, const struct context *c,
-                            const struct service *s, struct bytes name)
+static size_t endpoints_max(const struct service *s, struct registrations_walk registered)
 {
-    struct registrations_walk registered = registrations_of(ep, c, name);
     const struct registration *r;
     struct instance *i;
     size_t max = 0;
@@ -269,10 +267,9 @@ static void split(struct lookup_service *ret, struct lookup_endpoint *list, uint
 /* What Kith started, if it knows the service, and what was registered under its name. `unsure`: also what was on a host
  * that was lost a moment ago. Returns how many. */
 static uint32_t list_all(const struct endpoint_set *ep, const struct context *c,
-                         const struct service *s, struct bytes name, bool unsure,
+                         const struct service *s, struct registrations_walk registered, bool unsure,
                          struct lookup_endpoint *list, struct arena *mem)
 {
-    struct registrations_walk registered = registrations_of(ep, c, name);
     const struct registration *r;
     struct instance *i;
     uint32_t count = 0;
@@ -311,14 +308,14 @@ static void add_mesh(struct lookup_service *ret, struct bytes address, struct ar
 static void fill(const struct endpoint_set *ep, const struct context *c, const struct service *s,
                  struct lookup_service *ret, struct arena *mem)
 {
-    struct lookup_endpoint *list =
-        arena_array(mem, endpoints_max(ep, c, s, ret->name), sizeof(*list));
+    struct registrations_walk registered = registrations_of(ep, c, ret->name);
+    struct lookup_endpoint *list = arena_array(mem, endpoints_max(s, registered), sizeof(*list));
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
-    uint32_t count = list_all(ep, c, s, ret->name, /* unsure= */ false, list, mem);
+    uint32_t count = list_all(ep, c, s, registered, /* unsure= */ false, list, mem);
 
     /* Its host may be gone, or its daemon alone: until that is known the last one is better than none. */
     if (!any_good(list, count))
-        count = list_all(ep, c, s, ret->name, /* unsure= */ true, list, mem);
+        count = list_all(ep, c, s, registered, /* unsure= */ true, list, mem);
     if (spec) {
         ret->tags = spec->tags;
         ret->tags_n = spec->tags_n;

@@ -88,6 +88,26 @@ static void test_copies(void **state)
     arena_deinit(&a);
 }
 
+static void test_what_is_adopted_outlives_its_arena(void **state)
+{
+    struct arena a = {0}, other = {0};
+    const char *own = arena_str(&a, bytes_str("own")),
+               *first = arena_str(&other, bytes_str("first"));
+
+    (void)state;
+    (void)arena_alloc(&other, 100000);
+    size_t both = a.used_bytes + other.used_bytes;
+
+    arena_adopt(&a, &other);
+    arena_adopt(&a, &other); /* which has nothing now */
+    arena_deinit(&other);
+    assert_int_equal(a.used_bytes, both);
+    assert_string_equal(arena_str(&a, bytes_str("next")), "next");
+    assert_string_equal(own, "own");
+    assert_string_equal(first, "first");
+    arena_deinit(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -96,6 +116,7 @@ int main(void)
         cmocka_unit_test(test_reserved_room_is_one_block_of_its_size),
         cmocka_unit_test(test_reset_gives_zeroed_memory_again),
         cmocka_unit_test(test_copies),
+        cmocka_unit_test(test_what_is_adopted_outlives_its_arena),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
