@@ -112,9 +112,10 @@ static void start_mesh(struct loop *l)
 static void tell_lookup(struct loop *l, const struct effect *e)
 {
     if (e->kind == EFFECT_LOOKUP) {
-        shell_lookups_give(l->parts->lookups, e);
+        bool alone = l->mesh == NULL && !e->lookup.mesh_used;
+        shell_lookups_give(l->parts->lookups, alone ? job_of_step(&l->effects, e) : job_new(e));
         pollset_touch(&l->lookups);
-        if (l->mesh == NULL && !e->lookup.mesh_used)
+        if (alone)
             return;
     }
     start_mesh(l);

@@ -9,6 +9,19 @@ struct job *job_new(const struct effect *e)
     return j;
 }
 
+struct job *job_of_step(struct effects *all, const struct effect *e)
+{
+    for (const struct effect *later = e + 1; later < all->items + all->count; later++) {
+        if (later->kind != EFFECT_STORE)
+            return job_new(e);
+    }
+    struct job *j = mem_alloc(sizeof *j);
+    effects_swap(&j->effects, all);
+    j->effects.items[0] = *e;
+    j->effects.count = 1;
+    return j;
+}
+
 void job_free(struct job *j)
 {
     if (j == NULL)

@@ -23,6 +23,9 @@ struct report {
 };
 
 struct job *job_new(const struct effect *e); /* holds a deep copy */
+/* The same of one of a step's effects, of which those before it and all batches are done. When no other is left the
+ * job takes the memory of all in place of a copy: `all` is empty then, and `e` is the job's. */
+struct job *job_of_step(struct effects *all, const struct effect *e);
 void job_free(struct job *j);
 
 struct report *report_new(enum event_kind kind);

@@ -121,15 +121,10 @@ void shell_lookups_begin(struct shell_lookups *l)
     l->actor = zactor_new(actor, l);
 }
 
-static void give(struct shell_lookups *l, struct job *j)
+void shell_lookups_give(struct shell_lookups *l, struct job *j)
 {
     l->given++;
     mail_send(zactor_sock(l->actor), j);
-}
-
-void shell_lookups_give(struct shell_lookups *l, const struct effect *e)
-{
-    give(l, job_new(e));
 }
 
 void shell_lookups_beat(struct shell_lookups *l)
@@ -137,5 +132,5 @@ void shell_lookups_beat(struct shell_lookups *l)
     if (atomic_load_explicit(&l->done, memory_order_acquire) == l->given)
         lookup_file_beat(l->file);
     else
-        give(l, mem_alloc(sizeof(struct job)));
+        shell_lookups_give(l, mem_alloc(sizeof(struct job)));
 }

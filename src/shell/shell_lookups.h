@@ -31,7 +31,9 @@ struct shell_lookups { /* used until the actor has ended */
 /* The first two are set; the rest is zeroed. */
 void shell_lookups_begin(struct shell_lookups *l);
 
-void shell_lookups_give(struct shell_lookups *l, const struct effect *e);
+struct job;
+void shell_lookups_give(struct shell_lookups *l,
+                        struct job *j); /* of an EFFECT_LOOKUP; takes it over */
 /* The peer's thread is alive, and has told all that it knows up to now. While the actor has nothing to do it sleeps
  * on: the file's age is set from here. */
 void shell_lookups_beat(struct shell_lookups *l);

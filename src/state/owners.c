@@ -7,7 +7,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#define TWINS_SWEPT 16u /* in each step, beside twice as many as the last one added */
+#define TWINS_SWEPT 16u /* for each batch, beside twice as many as it added */
 
 /* What a member row says of its node's signatures. */
 struct signer {
@@ -25,6 +25,8 @@ struct owners {
      * a row that they let go of to stay readable for the rest of the step, as it does when the state holds it. */
     struct content **twins;
     size_t twins_n, twins_room, twins_at, twins_new;
+    bool
+        sweeps; /* in the next step; not after each frame of a burst, since each twin is a line of memory */
     struct arena mem; /* of one row that is checked, or of one signature */
 };
 
@@ -253,6 +255,9 @@ void owners_sweep(struct state *s)
 {
     struct owners *o = s->owners;
 
+    if (!o->sweeps)
+        return;
+    o->sweeps = false;
     for (size_t left = TWINS_SWEPT + 2 * o->twins_new; left > 0 && o->twins_n > 0; left--) {
         o->twins_at = (o->twins_at + 1) % o->twins_n;
         if (content_references(o->twins[o->twins_at]) > 1)
@@ -288,6 +293,8 @@ void owners_sign(struct state *s)
 
     while (s->owners && (n = batch_take_unsigned(&s->batch, contents, SIGNATURE_RECORDS_MAX)) > 0)
         sign_together(s, contents, n);
+    if (s->owners)
+        s->owners->sweeps = true;
 }
 
 void owners_overrule(struct state *s, const struct row *refused)

@@ -63,7 +63,7 @@ static void beats_wake_nobody_while_all_is_written(void **state)
     struct bench *b = *state;
     struct effect all = {.kind = EFFECT_LOOKUP, .lookup = {.anew = true, .whole = true}};
 
-    shell_lookups_give(&b->l, &all);
+    shell_lookups_give(&b->l, job_new(&all));
     wait_until_done(b);
     for (unsigned i = 0; i < 3; i++) {
         uint64_t before = age_begins(b);
@@ -81,7 +81,7 @@ static void a_beat_follows_what_was_given_before(void **state)
     struct bench *b = *state;
     struct effect all = {.kind = EFFECT_LOOKUP, .lookup = {.anew = true, .whole = true}};
 
-    shell_lookups_give(&b->l, &all);
+    shell_lookups_give(&b->l, job_new(&all));
     wait_until_done(b);
     b->l.given++; /* as if the actor had not come to it yet */
     uint64_t given = b->l.given;
@@ -90,9 +90,33 @@ static void a_beat_follows_what_was_given_before(void **state)
     assert_int_equal(b->l.given, given + 1);
 }
 
+static void the_last_effect_of_a_step_is_not_copied(void **state)
+{
+    struct lookup_service web = {.name = bytes_str("web")};
+    struct effect lookup = {.kind = EFFECT_LOOKUP, .lookup = {.services = &web, .services_n = 1}};
+    struct effects all = {0};
+
+    (void)state;
+    effects_add(&all, &lookup);
+    const struct lookup_service *second = effects_add(&all, &lookup)->lookup.services;
+
+    effects_add(&all, &(struct effect){.kind = EFFECT_STORE});
+    job_free(job_of_step(&all, &all.items[0]));
+    assert_int_equal(all.count, 3);
+    struct job *j = job_of_step(&all, &all.items[1]);
+
+    assert_int_equal(all.count, 0);
+    effects_deinit(&all);
+    assert_int_equal(j->effects.count, 1);
+    assert_ptr_equal(j->effects.items[0].lookup.services, second);
+    assert_true(bytes_equal_str(second->name, "web"));
+    job_free(j);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_last_effect_of_a_step_is_not_copied),
         cmocka_unit_test_setup_teardown(beats_wake_nobody_while_all_is_written, begin, end),
         cmocka_unit_test_setup_teardown(a_beat_follows_what_was_given_before, begin, end),
     };
