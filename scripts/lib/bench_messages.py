@@ -4,6 +4,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
+import random
 import subprocess
 import threading
 import time
@@ -17,8 +18,8 @@ from foreign import Foreign
 from nats import Nats, Refused, server_program
 
 PARTS = ("rate", "dead", "calls", "stop", "cache")
-MESSAGES, IN_FLIGHT, LETTERS = 2000, 64, 5000
-TURNS = 9  # of so many messages, in each round
+MESSAGES, IN_FLIGHT, LETTERS = 640, 64, 5000
+TURNS = 18  # of so many messages, in each round
 PAYLOAD = b"x" * 200
 SHARE = 0.95
 DEAD_US = 500  # 2,000 a second
@@ -131,7 +132,7 @@ def bare(cluster: Cluster, port: int, encrypted: bool) -> Iterator[Nats]:
     os.makedirs(store)
     subprocess.run(["chattr", "+SD", store], check=False, capture_output=True)  # as Kith does for its own
     with open(conf, "w", encoding="utf-8") as f:
-        f.write(CONF % (port, peer.addr, store) + (TLS.format(os.path.join(peer.data, "kith-nats/0/server.pem")) if encrypted else ""))
+        f.write(CONF % (port, peer.addr, store) + (TLS.format(os.path.join(peer.data, "data/kith-nats/0/server.pem")) if encrypted else ""))
     with Foreign(cluster, name, [server_program(cluster.folder), "-c", conf], unprivileged=False):
         authority = read(cluster, "messages-ca.pem") if encrypted else ""
         with wait("the other", lambda: connected("%s:%d" % (peer.addr, port), authority), 20) as client:
@@ -139,14 +140,14 @@ def bare(cluster: Cluster, port: int, encrypted: bool) -> Iterator[Nats]:
 
 
 def rate(rows: Rows, rounds: int, cluster: Cluster, ours: Nats) -> None:
-    """In short turns and in changing order: the disk decides, and its pace changes within seconds."""
+    """In short turns and in random order: the disk decides, and its pace changes within seconds."""
     case, must = "200 B, 64 in flight, synced", round(1 / SHARE, 3)
     same = rows.row(case, "an acknowledged message, both by TLS", "us", must=must, versus="nats-server")
-    clear = rows.row(case, "the same, the other in the clear", "us", must=must, versus="nats-server")
+    clear = rows.row(case, "what TLS costs: the other in the clear", "us", versus="nats-server")
     with bare(cluster, 4333, encrypted=True) as encrypted, bare(cluster, 4334, encrypted=False) as plain:
         sides = [(ours, same.kith_values), (encrypted, same.peer_values), (plain, clear.peer_values)]
-        for turn in range(TURNS * rounds):
-            for client, values in sides[turn % 3:] + sides[:turn % 3]:
+        for _ in range(TURNS * rounds):
+            for client, values in random.sample(sides, len(sides)):
                 values.append(each_us(client))
     clear.kith_values = same.kith_values
 
