@@ -18,6 +18,7 @@ from fetch import fetched, from_npm  # noqa: E402
 from nats import Nats, with_program  # noqa: E402
 
 NET = "127.8.43"
+PLAIN_NET = "127.0.227"
 
 
 def it_runs_on_one_host(cluster):
@@ -149,6 +150,33 @@ def mistakes_are_named(cluster):
         kith("queue", "rm", queue)
 
 
+def workers_share_a_queue(cluster):
+    """Of two workers one gets each message."""
+    peer, jobs = cluster.peers[0], ["job %d" % n for n in range(40)]
+    peer.kith("queue", "new", "shared")
+    words = ["receive", "shared", "--ack", "--count", str(len(jobs) // 2), "--timeout", "60s"]
+    workers = [begun(cluster, *words, stdout=subprocess.PIPE) for _ in range(2)]
+    begun(cluster, "send", "shared", "--lines", stdin=subprocess.PIPE).communicate("\n".join(jobs), timeout=60)
+    expect("each once", sorted(line for worker in workers for line in worker.communicate(timeout=90)[0].splitlines()), sorted(jobs))
+    peer.kith("queue", "rm", "shared")
+
+
+def ports_of(peer):
+    listening = subprocess.run(["ss", "-Hltun", "src", peer.addr], capture_output=True, text=True, check=True).stdout
+    return {int(line.split()[4].rsplit(":", 1)[1]) for line in listening.splitlines()}
+
+
+def others_pay_nothing(cluster):
+    """A cluster without `messages:`, which has run for as long, has no service, process or port for it, and no library of NATS."""
+    peer = cluster.plain
+    expect("services", peer.ask("services"), [])
+    expect("processes", subprocess.run(["ps", "-o", "args=", "--ppid", str(peer.pid)], capture_output=True, text=True, check=False).stdout, "")
+    expect("ports", ports_of(peer), cluster.plain_ports)
+    expect("the bus has some", ports_of(cluster.peers[0]) > ports_of(peer), True)
+    with open("/proc/%d/maps" % peer.pid, encoding="utf-8") as f:
+        expect("libraries", "libnats" in f.read(), False)
+
+
 def interrupt(cluster, copy, ending, how):
     """A growth, once its folder has a file that ends so. What it has said."""
     with begun(cluster, "messages", "grow", copy, stderr=subprocess.PIPE) as grow:
@@ -219,13 +247,17 @@ def one_server_becomes_three(cluster):
 
 
 def main():
-    with Cluster(3, net=NET) as cluster:
+    with Cluster(3, net=NET) as cluster, Cluster(1, net=PLAIN_NET) as plain:
+        cluster.plain = plain.start().peers[0]
+        plain.wait_alive(60)
+        cluster.plain_ports = ports_of(cluster.plain)
         conf = os.path.join(cluster.folder, "kithd.yaml")
         with open(conf, "w", encoding="utf-8") as f:
             f.write("messages: [mqtt, websocket]\n")
         cluster.peers[0].start("--config", conf)
         return story(*on(cluster, it_runs_on_one_host, a_worker_takes_all_jobs, devices_and_browsers_speak, a_cache_is_shared,
-                         mistakes_are_named, nothing_is_sent_to_what_is_being_saved, one_server_becomes_three))
+                         mistakes_are_named, workers_share_a_queue, others_pay_nothing, nothing_is_sent_to_what_is_being_saved,
+                         one_server_becomes_three))
 
 
 if __name__ == "__main__":

@@ -236,7 +236,11 @@ def has_each_once(cluster, stream, count):
 def nothing_is_lost(cluster):
     sent, rotten = len(cluster.load.acknowledged), len(cluster.rotten.acknowledged)
     wait("all that was acknowledged, once", lambda: has_each_once(cluster, "LOAD", sent), 30, 2)
-    wait("every dead letter, once", lambda: has_each_once(cluster, "DEAD", rotten), 120, 2)
+    try:
+        wait("every dead letter, once", lambda: has_each_once(cluster, "DEAD", rotten), 120, 2)
+    except Failed as e:  # whether they are lost, or only not moved
+        raise Failed("%s; their queue has %s, and its copies have %s messages"
+                     % (e, numbers(cluster, "rotten", rotten)[:20], copies_of(cluster, "rotten"))) from e
     print("%d messages and %d dead letters, each once" % (sent, rotten), flush=True)
 
 
