@@ -36,7 +36,7 @@ static void hear_workers(struct caller *c)
     /* Below the inbox, as the last word of this name is. */
     snprintf(c->alive, sizeof(c->alive), BUS_ALIVE "%.*s", (int)(strrchr(name, '.') + 1 - name),
              name);
-    snprintf(all, sizeof(all), "%s*", c->alive);
+    snprintf(all, sizeof(all), "%s>", c->alive);
     nats_subscribe(c->bus.nats, all, "");
 }
 
@@ -85,17 +85,20 @@ void caller_post(struct caller *c, const char *function, const char *text, uint6
     nats_post(c->bus.nats,
               (struct nats_message){.subject = bytes_str(function),
                                     .headers = buf_bytes(&c->headers),
-                                    .payload = bytes_str(text)},
+                                    .payload = bytes_str(text),
+                                    .call = true},
               token);
 }
 
 bool caller_is_alive(const struct caller *c, const struct nats_frame *f, uint64_t *token)
 {
-    struct bytes before = bytes_str(c->alive);
+    size_t before = strlen(BUS_ALIVE);
 
-    return before.len && bytes_starts(f->subject, before) &&
-           nats_number_read(token,
-                            bytes_of(f->subject.data + before.len, f->subject.len - before.len));
+    return c->alive[0] && bytes_starts(f->subject, bytes_str(c->alive)) &&
+           nats_token(c->bus.nats,
+                      &(struct nats_frame){
+                          .subject = bytes_of(f->subject.data + before, f->subject.len - before)},
+                      token);
 }
 
 bool caller_may_repeat(const struct caller *c, const char *function)

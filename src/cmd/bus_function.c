@@ -380,6 +380,8 @@ static int serve(struct worker *w)
 {
     kith_time end_us = KITH_NEVER;
 
+    nats_bear_refusals(
+        w->nats); /* one answer that may no longer be given is no reason to drop the others */
     subscribe(w);
     for (;;) {
         if (told_to_end && end_us == KITH_NEVER) {

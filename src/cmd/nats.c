@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith_ask.h"
+#include "cmd/nats_inbox.h"
 #include "cmd/nats_socket.h"
 #include "trust/bus_keys.h"
 
@@ -28,8 +29,9 @@ struct nats {
     struct buf in; /* what came, from `used` on */
     size_t used;
     struct buf out, why;
-    char inbox[96], reply[128], chunks[128];
+    struct nats_inbox inbox;
     uint64_t requests;
+    bool bears;      /* nats_bear_refusals() */
     unsigned others; /* subscriptions beside that to the inbox */
     struct nats_server server;
     kith_time heard_us, pinged_us;
@@ -156,6 +158,11 @@ static int next_frame(struct nats *n, struct nats_frame *ret, kith_time until_us
     }
 }
 
+void nats_bear_refusals(struct nats *n)
+{
+    n->bears = true;
+}
+
 /* The next frame that is for the caller: PING is answered, what is refused is an error. */
 static int next(struct nats *n, struct nats_frame *ret, kith_time until_us)
 {
@@ -169,7 +176,7 @@ static int next(struct nats *n, struct nats_frame *ret, kith_time until_us)
             r = write_all(n, until_us);
             if (r)
                 return r;
-        } else if (ret->kind == NATS_ERROR) {
+        } else if (ret->kind == NATS_ERROR && !(n->bears && nats_frame_refuses_publish(ret))) {
             buf_reset(&n->why);
             buf_append(&n->why, ret->text.data, ret->text.len);
             return NATS_LOST;
@@ -241,7 +248,7 @@ static int publish(struct nats *n, const struct nats_message *m, kith_time until
 
 const char *nats_chunks(const struct nats *n)
 {
-    return n->chunks;
+    return n->inbox.chunks;
 }
 
 int nats_answer(struct nats *n, const struct nats_frame *f, kith_time until_us)
@@ -270,25 +277,16 @@ void nats_say(struct nats *n, struct nats_message m)
     print_message(&n->out, &m);
 }
 
-static struct bytes reply_of(struct nats *n, uint64_t token)
-{
-    snprintf(n->reply, sizeof(n->reply), "%s.%llu", n->inbox, (unsigned long long)token);
-    return bytes_str(n->reply);
-}
-
 void nats_post(struct nats *n, struct nats_message m, uint64_t token)
 {
-    m.reply = token ? reply_of(n, token) : (struct bytes){0};
+    m.reply = token ? nats_inbox_reply(&n->inbox, token, m.call ? m.subject : (struct bytes){0})
+                    : (struct bytes){0};
     print_message(&n->out, &m);
 }
 
 bool nats_token(const struct nats *n, const struct nats_frame *f, uint64_t *ret)
 {
-    struct bytes inbox = bytes_str(n->inbox);
-
-    return f->subject.len > inbox.len && bytes_starts(f->subject, inbox) &&
-           nats_number_read(
-               ret, bytes_of(f->subject.data + inbox.len + 1, f->subject.len - inbox.len - 1));
+    return nats_inbox_token(&n->inbox, f->subject, ret);
 }
 
 static int request(struct nats *n, struct nats_message m, struct nats_frame *ret, bool pulls,
@@ -296,12 +294,12 @@ static int request(struct nats *n, struct nats_message m, struct nats_frame *ret
 {
     struct nats_delivery delivery;
 
-    m.reply = reply_of(n, ++n->requests);
+    m.reply = nats_inbox_reply(&n->inbox, ++n->requests, (struct bytes){0});
     int r = publish(n, &m, until_us);
 
     while (r == 0) {
         r = nats_next(n, ret, until_us);
-        if (r == 0 && (bytes_equal_str(ret->subject, n->reply) ||
+        if (r == 0 && (bytes_equal_str(ret->subject, n->inbox.reply) ||
                        (pulls && nats_delivery_read(&delivery, ret->reply))))
             return 0;
     }
@@ -414,7 +412,7 @@ static int introduce(struct nats *n, struct bytes key, struct bytes nonce)
                      "\"headers\":true,\"no_responders\":true,\"protocol\":1,\"lang\":\"c\","
                      "\"name\":\"kith\",\"version\":\"" KITH_VERSION "\",\"nkey\":\"");
     bus_keys_print(&n->out, &pair.public_key, /* is_seed= */ false);
-    buf_printf(&n->out, "\",\"sig\":\"%s\"}\r\nSUB %s.> 1\r\nPING\r\n", text, n->inbox);
+    buf_printf(&n->out, "\",\"sig\":\"%s\"}\r\nSUB %s.> 1\r\nPING\r\n", text, n->inbox.name);
     keys_wipe(&pair, sizeof(pair));
     keys_wipe(&seed, sizeof(seed));
     return 0;
@@ -454,10 +452,7 @@ static struct nats *open_one(const struct nats_config *c, struct bytes server, k
     const char *port;
 
     *n = (struct nats){.fd = -1};
-    snprintf(n->inbox, sizeof(n->inbox), "_INBOX." BYTES_FMT ".%08x%08x",
-             (int)(c->name.len < 64 ? c->name.len : 64), (const char *)c->name.data,
-             randombytes_random(), randombytes_random());
-    snprintf(n->chunks, sizeof(n->chunks), "%s.chunks", n->inbox);
+    nats_inbox_init(&n->inbox, c->name);
     int r = nats_socket_address(server, host, sizeof(host), &port)
                 ? connect_to(n, host, port, until_us)
                 : lost(n, "it is no ADDR:PORT", "");

@@ -39,6 +39,7 @@ const struct nats_server *nats_server(const struct nats *n);
 
 struct nats_message { /* headers: lines of "Name: value\r\n", or empty */
     struct bytes subject, reply, headers, payload;
+    bool call; /* for nats_post(): the subject is a function, see nats_inbox.h */
 };
 
 /* A subject of this connection's own, for what nats_next() is to get; and the answer to what came there. */
@@ -59,6 +60,9 @@ int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us);
 void nats_subscribe(struct nats *n, const char *subject, const char *queue);
 void nats_unsubscribe(struct nats *n); /* from all of these */
 void nats_say(struct nats *n, struct nats_message m);
+
+/* From now on a message that the server does not let it publish is lost, and not the connection. */
+void nats_bear_refusals(struct nats *n);
 
 /* Sends what was posted, and waits for nothing. */
 int nats_flush(struct nats *n, kith_time until_us);

@@ -209,3 +209,10 @@ bool nats_delivery_read(struct nats_delivery *ret, struct bytes reply)
     ret->at_ms = (int64_t)(at_ns / 1000000);
     return true;
 }
+
+bool nats_frame_refuses_publish(const struct nats_frame *f)
+{
+    static const char text[] = "Permissions Violation for Publish";
+
+    return f->text.len && memmem(f->text.data, f->text.len, text, sizeof(text) - 1);
+}

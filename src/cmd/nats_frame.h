@@ -45,5 +45,7 @@ struct nats_delivery {
 
 /* False: it is no such subject. */
 bool nats_delivery_read(struct nats_delivery *ret, struct bytes reply);
+/* Of an error: a message was not let through, which leaves the connection as it is. */
+bool nats_frame_refuses_publish(const struct nats_frame *f);
 
 #endif

@@ -36,6 +36,11 @@ service: traced
 run: {function: [sh, -c, 'echo "\\"$TRACEPARENT\\""']}
 functions: {traced.parent: {}}
 """
+SLOW = """
+service: slow
+run: {function: [sh, -c, 'touch $0/began; for i in $(seq 600); do [ -e $0/go ] && break; sleep 0.1; done; echo 7', %s]}
+functions: {slow.seven: {}}
+"""
 TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
 PARENT = "00-%s-00f067aa0ba902b7-00" % TRACE
 RULES = [{"may": "write", "on": "topic:orders.*"}, {"deny": "topic:orders.cards.*"}, {"may": "read", "on": "stream:shop-*"},
@@ -133,6 +138,30 @@ def post(peer, path):
         connection.close()
 
 
+def a_call_outlasts_a_change_of_rights(cluster):
+    """The server forgets who may answer what when it reads its accounts again, as it does for each new token."""
+    peer, signs = cluster.peers[0], os.path.join(cluster.folder, "signs")
+    os.mkdir(signs)
+    os.chmod(signs, 0o777)
+    peer.kith("apply", write(cluster, "slow.yaml", SLOW % signs), "--wait", timeout=90)
+
+    def begin():
+        call = subprocess.Popen([cluster.program("kith"), "-a", peer.socket, "call", "slow.seven", "--timeout", "90s"], text=True,
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        wait("the call's begin or end", lambda: os.path.exists(os.path.join(signs, "began")) or call.poll() is not None, 60)
+        return call if call.poll() is None else call.stdout.close()  # the worker may not listen yet
+
+    call = wait("a call that is worked on", begin, 60)
+    try:
+        with mock.patch.object(cluster, "token", peer.kith("token", "create", "bo", "--role", "shop").strip()):
+            expect("a call by the new token", "nobody answers it" in ada(cluster, "call", "tools-x.add")[1], True)
+        write(cluster, "signs/go", "")
+        expect("the answer", call.communicate(timeout=90)[0], "7\n")
+    finally:
+        call.kill()
+        call.wait()
+
+
 def a_trace_is_passed_on(cluster):
     """From HTTP and from $TRACEPARENT: in commands, calls and messages."""
     peer = cluster.peers[0]
@@ -202,7 +231,7 @@ def main():
         cluster.token = peer.kith("token", "create", "ada", "--role", "shop").strip()
         os.mkdir(os.path.join(cluster.folder, "ada"))
         return story(*on(cluster, the_verbs_of_kith_have_its_rights, an_admins_token_does_all, a_trace_is_passed_on,
-                         the_servers_hold_any_client_to_them, rights_end_for_connections_that_stand))
+                         a_call_outlasts_a_change_of_rights, the_servers_hold_any_client_to_them, rights_end_for_connections_that_stand))
 
 
 if __name__ == "__main__":

@@ -114,6 +114,8 @@ static void print_rights(struct buf *out, const struct service_spec *spec, bool 
     }
     if (spec->functions_n) /* that it still works on a call */
         add(&l, "", bytes_str(BUS_ALIVE ">"), "");
+    for (uint32_t k = 0; k < spec->functions_n; k++)
+        add(&l, BUS_ANSWER, spec->functions[k].name, "");
     if (bus->streams_n)
         add(&l, "", bytes_str("$JS.API.INFO"), "");
     add_streams(&l, seeing_subjects, bus->streams, bus->streams_n);

@@ -16,7 +16,9 @@
 #include "control/catalog/catalog.h"
 #include "trust/keys.h"
 
-#define BUS_ALIVE       "kith.alive." /* subjects at which callers hear that somebody works for them */
+#define BUS_ALIVE "kith.alive." /* subjects at which callers hear that somebody works for them */
+/* Before a function's name: where calls of it are answered (cmd/nats_inbox.h). */
+#define BUS_ANSWER      "_INBOX.*.*.*.*."
 #define BUS_SERVICE     "kith-nats"
 #define BUS_HELPER      "kith-bus" /* the service that moves dead letters, and may do everything */
 #define BUS_RULE_HELPER "kith-rules"  /* the one that runs rules about messages, likewise */
