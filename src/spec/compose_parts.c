@@ -222,9 +222,47 @@ static bool read_short_volume(struct compose_reading *r, const struct yaml_node 
     return ret->at.len && ret->at.data[0] == '/';
 }
 
-static void tell_of_volume(struct compose_reading *r, const struct yaml_node *service,
-                           const struct volume_spec *v)
+/* What stands before the first colon, or under `source`; empty: the volume has no name. */
+static struct bytes source_of(const struct yaml_node *volume)
 {
+    const struct yaml_node *source = volume->kind == YAML_MAP ? yaml_get(volume, "source") : NULL;
+    const uint8_t *colon =
+        volume->text.len ? memchr(volume->text.data, ':', volume->text.len) : NULL;
+
+    if (source)
+        return source->text;
+    return colon && volume->text.data[0] != '/'
+               ? bytes_of(volume->text.data, (size_t)(colon - volume->text.data))
+               : (struct bytes){0};
+}
+
+/* The first service before this one that has a volume of this name; NULL: none. */
+static const struct yaml_node *sharer(const struct compose_reading *r,
+                                      const struct yaml_node *service, struct bytes name)
+{
+    for (const struct yaml_node *other = r->services->items; other && other != service;
+         other = other->next) {
+        const struct yaml_node *list = compose_get(other, "volumes");
+
+        for (const struct yaml_node *item = list ? list->items : NULL; item; item = item->next) {
+            if (bytes_equal(source_of(item), name))
+                return other;
+        }
+    }
+    return NULL;
+}
+
+static void tell_of_volume(struct compose_reading *r, const struct yaml_node *service,
+                           const struct volume_spec *v, struct bytes name)
+{
+    const struct yaml_node *other = name.len && !v->host.len ? sharer(r, service, name) : NULL;
+
+    if (other)
+        compose_note(r, service->key,
+                     "the volume " BYTES_FMT " is not shared with " BYTES_FMT
+                     ": each has a folder of its own; "
+                     "to share one, give both a host's folder and one of them place.with",
+                     BYTES_ARG(name), BYTES_ARG(other->key));
     if (v->host.len)
         compose_note(r, service->key, BYTES_FMT " has to be on every host that runs it",
                      BYTES_ARG(v->host));
@@ -244,7 +282,7 @@ void compose_volumes(struct compose_reading *r, const struct yaml_node *service,
                                             : read_short_volume(r, item, &volumes[n]));
 
         if (good)
-            tell_of_volume(r, service, &volumes[n]);
+            tell_of_volume(r, service, &volumes[n], source_of(item));
         else
             compose_note(r, service->key, "a volume is left out, in line %u", item->at.line);
         if (good && !volumes[n].host.len)

@@ -79,6 +79,15 @@ static enum what_if_end end_of(struct look *l, struct service *s, const struct p
     return WHAT_IF_MOVES;
 }
 
+/* Between two runs a job has no host, but its data have. Zero: it is none, or has no data that count. */
+static struct ulid job_holder(const struct catalog *c, const struct service *s,
+                              const struct placement *p)
+{
+    bool keeps = s->job && service_active(c, s) && service_spec(c, s)->data == DATA_KIND_STATE;
+
+    return keeps ? hold_of(c, p).node : (struct ulid){0};
+}
+
 static uint32_t count_slots(const struct look *l)
 {
     const struct catalog *c = &l->context->catalog;
@@ -89,7 +98,7 @@ static uint32_t count_slots(const struct look *l)
     SERVICES_FOREACH(s, c)
     {
         TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
-        count += is_lost(l, &p->row.node);
+        count += s->job || is_lost(l, &p->row.node);
     }
     return count;
 }
@@ -160,7 +169,14 @@ static void look_at(struct look *l, struct service *s)
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
         const struct instance *i = catalog_placed(c, p);
+        struct ulid holder = job_holder(c, s, p);
 
+        if (is_lost(l, &holder)) {
+            l->ret->slots[l->ret->count++] = (struct what_if_slot){
+                .service = s, .slot = p->slot, .from = holder, .end = WHAT_IF_WAITS};
+            l->ret->ends[WHAT_IF_WAITS]++;
+            continue;
+        }
         if (!is_lost(l, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
             (i && instance_done(i)))
             continue;

@@ -105,10 +105,9 @@ static void say_choice(struct lines *l, struct place *place, const struct contex
                       lines_slot(l, &v->slot), BYTES_ARG(node_name(&c->catalog, &holder)));
             break;
         }
-        lines_add(l,
-                  "slot %s is bound to " BYTES_FMT
-                  ", which has its data; `kith move` takes them along",
-                  lines_slot(l, &v->slot), BYTES_ARG(node_name(&c->catalog, &holder)));
+        lines_add(l, "slot %s is bound to " BYTES_FMT ", which has its data%s",
+                  lines_slot(l, &v->slot), BYTES_ARG(node_name(&c->catalog, &holder)),
+                  v->service->job ? "" : "; `kith move` takes them along");
         break;
     case CHOICE_TAGS:
         lines_add(l, "it lacks a tag that place.require names (`kithd --tag`)");

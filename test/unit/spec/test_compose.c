@@ -171,6 +171,15 @@ static void nothing_of_deploy_is_dropped_without_a_word(void **state)
            "1:39: depends_on: there is no service b");
 }
 
+static void a_shared_volume_is_told_of(void **state)
+{
+    (void)state;
+    expect("services:\n"
+           "  db: {image: db, volumes: [pg:/data]}\n"
+           "  side: {image: side, volumes: [{type: volume, source: pg, target: /from}]}\n",
+           (const char *const[]){"the volume pg is not shared with db", NULL});
+}
+
 static void what_cannot_be_is_refused(void **state)
 {
     (void)state;
@@ -209,6 +218,7 @@ int main(void)
         cmocka_unit_test(ports_that_only_other_services_know_are_ports),
         cmocka_unit_test(values_come_from_where_compose_has_them),
         cmocka_unit_test(nothing_of_deploy_is_dropped_without_a_word),
+        cmocka_unit_test(a_shared_volume_is_told_of),
         cmocka_unit_test(what_cannot_be_is_refused),
         cmocka_unit_test(aliases_cannot_make_much_of_little),
     };

@@ -148,6 +148,25 @@ static void test_why_a_host_has_none(void **state)
     world_free(w);
 }
 
+static void test_a_job_waits_for_its_data(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = world_spec("backup", 0, NULL);
+
+    spec.job = (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 20000};
+    spec.on_exit = ON_EXIT_NEVER;
+    spec.data = DATA_KIND_STATE;
+    world_trait(w, "backup", TRAIT_FINISHES);
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_logged(w, "start backup", 0), KITH_MIN);
+    world_pass(w, 10 * KITH_SEC);
+    assert_int_equal(world_running(w, "backup"), 0);
+    ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct, &(struct get_what_if){0},
+        "backup/0 is down until");
+    world_free(w);
+}
+
 struct said {
     uint32_t starts, stays, nowhere, displaces;
     struct buf why;
@@ -217,6 +236,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_what_was_foretold_comes),
         cmocka_unit_test(test_why_a_host_has_none),
+        cmocka_unit_test(test_a_job_waits_for_its_data),
         cmocka_unit_test(test_what_is_applied_goes_where_it_was_said),
     };
 
