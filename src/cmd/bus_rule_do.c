@@ -211,6 +211,14 @@ static int obey(struct kith *k, struct figures *figures, const struct nats_frame
 
 /* ---- the service ---- */
 
+static int answer(struct bus_link *b, const char *reply, const char *word)
+{
+    struct nats_message m = {.subject = bytes_str(reply), .payload = bytes_str(word)};
+    struct nats_frame f;
+
+    return bus_request(b, m, &f, nats_request);
+}
+
 /* The next one, if there is one in time. What was not done comes again. */
 static int take(struct bus_link *b, struct figures *figures)
 {
@@ -229,13 +237,11 @@ static int take(struct bus_link *b, struct figures *figures)
         return status;
     snprintf(reply, sizeof(reply), BYTES_FMT, BYTES_ARG(f.reply));
     if (obey(b->k, figures, &f, &d) == KITH_DONE)
-        status = bus_request(
-            b, (struct nats_message){.subject = bytes_str(reply), .payload = bytes_str("+ACK")}, &f,
-            nats_request);
-    else if (ask_once(b->k, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS).result != KITH_CLIENT_OK)
-        status =
-            kith_failed("the peer of this host is gone"); /* nobody cannot open its socket again */
-    return status;
+        return answer(b, reply, "+ACK");
+    if (ask_once(b->k, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS).result == KITH_CLIENT_OK)
+        return KITH_DONE;
+    (void)answer(b, reply, "-NAK"); /* it is the first again: later ones are not to pass it */
+    return kith_failed("the peer of this host is gone"); /* nobody cannot open its socket again */
 }
 
 int bus_rule_do(struct kith *k)

@@ -170,7 +170,8 @@ def others_pay_nothing(cluster):
     """A cluster without `messages:`, which has run for as long, has no service, process or port for it, and no library of NATS."""
     peer = cluster.plain
     expect("services", peer.ask("services"), [])
-    expect("processes", subprocess.run(["ps", "-o", "args=", "--ppid", str(peer.pid)], capture_output=True, text=True, check=False).stdout, "")
+    children = subprocess.run(["ps", "-o", "args=", "--ppid", str(peer.pid)], capture_output=True, text=True, check=False)
+    expect("processes", children.stdout, "")
     expect("ports", ports_of(peer), cluster.plain_ports)
     expect("the bus has some", ports_of(cluster.peers[0]) > ports_of(peer), True)
     with open("/proc/%d/maps" % peer.pid, encoding="utf-8") as f:

@@ -285,6 +285,11 @@ from: numbers.>
 where: n == 399
 do: [scale, till, "2"]
 ---
+rule: size
+from: numbers.size
+where: wanted > 0
+do: [scale, till, "{wanted}"]
+---
 rule: patient
 from: numbers.>
 where: n == 2
@@ -327,8 +332,28 @@ def rules_follow_streams(cluster):
     wait("it scales", lambda: [s["count"] for s in peer.ask("services") if s["name"] == "till"] == [2], 60)
     for rule in ("sums", "lonely", "totals", "more"):
         peer.kith("rule", "rm", rule)
+    actions_keep_their_order(cluster)
+    peer.kith("rule", "rm", "size")
     expect("none is left", peer.ask("rule", "list"), [])
     wait("nor their services", lambda: not {"kith-rules", "kith-do"} & {s["name"] for s in peer.ask("services")}, 30)
+
+
+def actions_keep_their_order(cluster):
+    """One that finds the daemon away is done before the next."""
+    servers, seed, authority = bus(cluster)
+    doer = cluster.peers[0].ask("instances", "kith-do")[0]
+    peer = next(p for p in cluster.peers if os.path.isdir(os.path.join(p.data, "run", doer["id"])))
+    before = {c["id"] for c in peer.ask("commands")}
+    with Nats(servers[0], seed, authority) as client:
+        peer.signal(signal.SIGTERM)
+        peer.wait_end(60)
+        client.request("numbers.size", b'{"wanted": 3}')
+        wait("who does it has given up", lambda: not os.path.exists("/proc/%d" % doer["pid"]), 60)
+        client.request("numbers.size", b'{"wanted": 1}')
+        peer.start("--messages")
+    cluster.wait_alive(60)
+    wait("the second", lambda: [s["count"] for s in peer.ask("services") if s["name"] == "till"] == [1], 60)
+    expect("both by then", sum(c["kind"] == "scale" and c["id"] not in before for c in peer.ask("commands")), 2)
 
 
 def count(client, numbers):
