@@ -165,7 +165,8 @@ def each_cell_is_as_the_model_says(cluster):
                     found[door + " by cookie"] = ask(peer, method, prefix + path, None, body, cookie)[0] != 403
             found["can"] = json.loads(ask(peer, "GET", f"/api/v1/can?may={right}&on={what}", token)[2])["allowed"]
             wanted = model(roles, right, what)
-            expect(f"{name} {roles}: {right} on {what}", found, dict.fromkeys(found, wanted))
+            done = wanted and (what != "query:near" or model(roles, "see", "service:shop"))  # which the query is about
+            expect(f"{name} {roles}: {right} on {what}", found, {**dict.fromkeys(found, done), "can": wanted})
             counts[wanted] += len(found)
     print("  cells: %d allowed, %d refused" % (counts[True], counts[False]))
     if min(counts.values()) < 100:

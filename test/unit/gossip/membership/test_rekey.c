@@ -119,7 +119,12 @@ static size_t let_in(struct cluster *c, const struct folder *f, size_t n)
                      &(struct certificate_subject){.id = who.id, .pair = &pair});
     hello_encode(&payload, &(struct hello){.certificate = buf_bytes(&certificate)});
     for (size_t at = 0; at < n; at++) {
-        assert_int_equal(node_frame(c, at, &who, WIRE_HELLO, buf_bytes(&payload)), 1);
+        /* Hellos are read at a bounded rate, which others may have used up: clients repeat them. */
+        for (unsigned tries = 1; !node_frame(c, at, &who, WIRE_HELLO, buf_bytes(&payload));
+             tries++) {
+            assert_true(tries < 10);
+            cluster_run(c, KITH_SEC);
+        }
         did += node_answer(c, at, &answer) == WIRE_HELLO_OK;
     }
     buf_deinit(&encoded);
