@@ -197,6 +197,16 @@ static void check_now(struct needs *n, const void *request)
     NEED(WRITE, SERVICE, service_of(n, ((const struct check_now *)request)->what));
 }
 
+/* A list of all is sifted; who asks for one is told why he gets none. */
+static void services(struct needs *n, const void *request)
+{
+    struct bytes name = ((const struct get_services *)request)->service;
+    const struct service *s = catalog_meant(&n->control->context.catalog, name);
+
+    if (name.len)
+        NEED(SEE, SERVICE, s ? s->row.name : name);
+}
+
 static void why(struct needs *n, const void *request)
 {
     NEED(SEE, SERVICE, service_of(n, ((const struct get_why *)request)->what));
@@ -385,7 +395,7 @@ static const struct line lines[] = {
     FIELD(GET_WHY_NOT, SEE, SERVICE, get_why_not, service),
     FIELD(GET_ENDPOINTS, SEE, SERVICE, get_endpoints, service),
     FIELD(GET_ROLLOUT, SEE, SERVICE, get_rollout, service),
-    FREE(GET_SERVICES),
+    BY(GET_SERVICES, services),
     FREE(GET_INSTANCES),
     FREE(GET_JOBS),
     FREE(GET_DATA),

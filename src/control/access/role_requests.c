@@ -1,5 +1,6 @@
 /* Roles are put, removed and listed. */
 #include "control/access/access_requests.h"
+#include "control/catalog/name_rules.h"
 #include "control/catalog/realm_rows.h"
 #include "control/common/reply.h"
 #include "trust/access_text.h"
@@ -107,7 +108,7 @@ static const char *vet(struct access_ask *a, const struct put_roles *r, uint32_t
             why = arena_printf(&a->mem, "there is no role " BYTES_FMT " to include",
                                BYTES_ARG(role->includes[i]));
     }
-    return why;
+    return why ? why : name_rules_vet(&a->context->catalog, role, &a->mem);
 }
 
 static struct bytes value_of(struct access_ask *a, struct role_row role)

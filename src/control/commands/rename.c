@@ -2,6 +2,7 @@
 
 #include "base/label.h"
 #include "control/catalog/bus.h"
+#include "control/catalog/name_rules.h"
 #include "control/catalog/realm_rows.h"
 #include "control/catalog/references.h"
 #include "control/commands/revise.h"
@@ -89,50 +90,26 @@ static bool vet_realms(struct draft *r, const struct service *s, struct bytes na
     return true;
 }
 
-static struct authority_verdict verdict_of(const struct role_row *role, struct access_object about)
-{
-    struct authority_subject alone = {.roles_n = 1, .roles = {{.name = role->name, .row = role}}};
-    struct authority_verdict ret;
-
-    (void)may(&alone, ACCESS_RIGHT_SEE, about, &ret);
-    return ret;
-}
-
-/* The role denies the service by its name, or makes it an exception to a wider rule, and would not under the other
- * name. *ret says by which rule. */
-static bool escapes(const struct role_row *role, struct bytes from, struct bytes to,
-                    struct authority_verdict *ret)
-{
-    struct authority_verdict then = verdict_of(role, authority_one(OBJECT_KIND_SERVICE, to));
-
-    *ret = verdict_of(role, authority_one(OBJECT_KIND_SERVICE, from));
-    if (!ret->role.len || !ret->rule.on.name.len)
-        return false;
-    if (ret->rule.may == ACCESS_RIGHT_DENY)
-        return !then.role.len || then.rule.may != ACCESS_RIGHT_DENY;
-    return then.rule.may > ret->rule.may && then.rule.on.prefix &&
-           bytes_starts(from, then.rule.on.name);
-}
-
 static bool vet_roles(struct draft *r, const struct service *s, struct bytes name)
 {
     struct authority_verdict by;
     struct arena mem = {0};
     struct role_row role;
     struct wire_error err;
-    bool held = false;
+    bool held = false, by_new = false;
 
     for (struct row row = {0}; !held && state_walk(r->turn->state, TABLE_ID_ROLE, &row);) {
         arena_reset(&mem);
         held = role_row_decode(&role, row.value, &mem, &err) == 0 &&
-               escapes(&role, s->row.name, name, &by);
+               (name_rules_escape(&role, s->row.name, name, &by) ||
+                (by_new = name_rules_escape(&role, name, s->row.name, &by)));
     }
     if (held) {
-        buf_printf(&r->text, "the role " BYTES_FMT " restricts it by its name (",
-                   BYTES_ARG(by.role));
+        buf_printf(&r->text, "the role " BYTES_FMT " restricts it by its %sname (",
+                   BYTES_ARG(by.role), by_new ? "new " : "");
         access_print_rule(&r->text, &by.rule);
         buf_printf(&r->text, "): give that role the same rule for service:" BYTES_FMT " first",
-                   BYTES_ARG(name));
+                   BYTES_ARG(by_new ? s->row.name : name));
     }
     arena_deinit(&mem);
     return !held;

@@ -314,10 +314,17 @@ static void a_rename_is_no_way_out_of_a_rule_on_its_name(void **state)
         assert_true(!ask(w, 0, NULL, WIRE_SUBMIT_BATCH, &batch) &&
                     world_refused(w, "the role ops"));
     }
+    assert_true(put_role(w, 0, NULL, role("ops", "run service:* deny service:new"), false));
+    assert_true(!ask(w, 0, NULL, WIRE_CHANGE, &rename) && world_refused(w, "by its new name"));
     give(w, role("ops", "run service:* deny service:api deny service:new"));
     assert_true(ask(w, 0, NULL, WIRE_CHANGE, &rename));
     assert_false(ask(w, 0, "ops", WIRE_GET_LOGS, &(struct get_logs){.instance = rename.name}));
     assert_false(ask(w, 0, "ops", WIRE_GET_LOGS, &(struct get_logs){.instance = rename.service}));
+    assert_true(
+        !ask(w, 0, "ops", WIRE_GET_SERVICES, &(struct get_services){.service = rename.service}) &&
+        world_refused(w, "service:new"));
+    assert_true(!put_role(w, 0, NULL, role("ops", "run service:* deny service:new"), false) &&
+                world_refused(w, "also answers by its former name api"));
 }
 
 static bool is_warned(const struct world *w)
