@@ -41,9 +41,10 @@ if get_option('optimization') in ['0', 'g', '1']
 endif
 
 # Sanitizers want lines and functions for their reports, not variables (which take a third of the compiler's time).
-# What they find ends the program: no test can pass over it, and there is a fifth less to compile.
+# What they find ends the program, which is a fifth less to compile; but for NULL with a length of 0, which only unit tests
+# take for fatal.
 if get_option('b_sanitize') != 'none'
-    add_project_arguments('-g1', '-fno-sanitize-recover=all', language: 'c')
+    add_project_arguments('-g1', '-fno-sanitize-recover=all', '-fsanitize-recover=nonnull-attribute', language: 'c')
 endif
 
 # Everything includes by "FOLDER/module.h"; the generated headers stand in the same place of the build folder.

@@ -235,7 +235,8 @@ static void answer_all(struct streams *s, struct stream *c)
         return;
     if (n)
         times_add_n(&s->desk->times, clock_now_us() - begun_us, n);
-    memmove(c->in.data, c->in.data + at, c->in.len - at);
+    if (at)
+        memmove(c->in.data, c->in.data + at, c->in.len - at);
     c->in.len -= at;
     if (c->in.len == 0)
         buf_deinit(&c->in);

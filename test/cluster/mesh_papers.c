@@ -59,7 +59,7 @@ static void write_file(struct bytes name, struct bytes text)
     char *path = bytes_to_str(name);
     FILE *f = fopen(path, "w");
 
-    if (!f || fwrite(text.data, 1, text.len, f) != text.len || fclose(f) != 0)
+    if (!f || (text.len && fwrite(text.data, 1, text.len, f) != text.len) || fclose(f) != 0)
         exit(1);
     mem_free(path);
 }

@@ -276,7 +276,7 @@ static void read_zone(struct node *n, struct bytes name)
     snprintf(path, sizeof(path), "/usr/share/zoneinfo/" BYTES_FMT, BYTES_ARG(name));
     FILE *f = fopen(path, "rb");
 
-    answer.event.zone_read.name = name;
+    answer.event.zone_read.name = arena_bytes(&n->world->kept, name);
     if (f) {
         answer.event.zone_read.data = bytes_of(data, fread(data, 1, sizeof(data), f));
         fclose(f);

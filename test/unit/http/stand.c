@@ -136,6 +136,7 @@ static void end_exchange(struct stand *s)
 void stand_deinit(struct stand *s)
 {
     end_exchange(s);
+    buf_deinit(&s->target);
     event_list_deinit(&s->hub.events);
     key_cache_deinit(&s->hub.key_cache);
     happenings_deinit(&s->happenings);
@@ -215,7 +216,9 @@ unsigned stand_ask(struct stand *s, const char *method, const char *target, cons
         s->x.token = bytes_str(token);
     if (body)
         buf_str(&s->x.body, body);
-    exchange_begin(&s->x, stand_routes, bytes_str(target));
+    buf_reset(&s->target);
+    buf_str(&s->target, target);
+    exchange_begin(&s->x, stand_routes, buf_bytes(&s->target));
     return status(s);
 }
 

@@ -20,6 +20,7 @@ struct stand {
     int problem;                    /* of reading them: an enum lookup_problem */
     unsigned woken;                 /* watchers that were told */
     struct exchange x;
+    struct buf target; /* which that borrows while it waits */
     json_t *json; /* of the last answer; NULL: it is none */
     bool asked;   /* an exchange is open */
 };
