@@ -45,6 +45,9 @@ endif
 # take for fatal.
 if get_option('b_sanitize') != 'none'
     add_project_arguments('-g1', '-fno-sanitize-recover=all', '-fsanitize-recover=nonnull-attribute', language: 'c')
+    if get_option('fuzz') # clang counts NULL + 0 among these
+        add_project_arguments('-fsanitize-recover=pointer-overflow', language: 'c')
+    endif
 endif
 
 # Everything includes by "FOLDER/module.h"; the generated headers stand in the same place of the build folder.

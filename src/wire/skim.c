@@ -114,7 +114,7 @@ int skim(struct bytes in, size_t *ret_len, const char **why)
             level--;
         }
         left[level]--;
-        if (!head_read(bytes_of(in.data + at, in.len - at), &head) ||
+        if (at == in.len || !head_read(bytes_of(in.data + at, in.len - at), &head) ||
             head.head_bytes > in.len - at) {
             *why = "cut off, or no MessagePack";
             return SKIM_BAD;
