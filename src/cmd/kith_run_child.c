@@ -186,6 +186,7 @@ struct plan {
     struct child_user who;
     uint64_t open_files;
     const struct confined *confined;
+    bool is_own; /* the program is one of Kith's */
     pid_t parent;
     int output;       /* a pipe to write to */
     char failed[256]; /* by the child, in the memory that it shares: what did not work */
@@ -235,14 +236,24 @@ static int become_program(void *arg)
         fail_child(p, "cannot redirect");
     if (confine_enter(p->confined) != 0)
         fail_child(p, "cannot enter its control group");
+    /* Kith may lie where the service's user is not let in, such as below /root. */
+    int own = p->is_own ? open(p->argv[0], O_PATH | O_CLOEXEC) : -1;
     const char *wrong = child_settle(&p->who, p->dir, p->open_files, p->parent);
     if (wrong != NULL)
         fail_child(p, wrong);
     close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     environ = p->env;
     execute(p->argv);
+    if (own >= 0 && errno == EACCES)
+        fexecve(own, p->argv, p->env);
     fail_child(p, p->argv[0]);
     return 127;
+}
+
+/* It runs functions, and watches the servers of the message bus. */
+static bool is_own(const struct run_intent *in)
+{
+    return in->argv_n > 0 && bytes_equal_str(in->argv[0], "kith-bus");
 }
 
 static char **make_argv(const struct run_intent *in, struct arena *mem)
@@ -250,7 +261,7 @@ static char **make_argv(const struct run_intent *in, struct arena *mem)
     char **argv = arena_array(mem, in->argv_n + 1, sizeof *argv);
     for (uint32_t i = 0; i < in->argv_n; i++)
         argv[i] = arena_str(mem, in->argv[i]);
-    if (in->argv_n > 0 && strcmp(argv[0], "kith-bus") == 0) /* what runs functions is Kith's own */
+    if (is_own(in))
         argv[0] = fetch_beside(mem, "kith-bus");
     return argv;
 }
@@ -301,6 +312,7 @@ int child_start(const struct run_intent *intent, const struct confined *confined
     struct plan plan = {.argv = make_argv(intent, &mem),
                         .env = make_env(intent, &mem),
                         .open_files = intent->open_files,
+                        .is_own = is_own(intent),
                         .confined = confined};
     plan.dir = intent->data_dir.len > 0 ? arena_str(&mem, intent->data_dir) : "/";
     int rc = child_user_of(intent, &plan.who, why, why_size) != 0 ? CHILD_WRONG : 0;

@@ -21,8 +21,8 @@ struct stand {
     unsigned woken;                 /* watchers that were told */
     struct exchange x;
     struct buf target; /* which that borrows while it waits */
-    json_t *json; /* of the last answer; NULL: it is none */
-    bool asked;   /* an exchange is open */
+    json_t *json;      /* of the last answer; NULL: it is none */
+    bool asked;        /* an exchange is open */
 };
 
 extern const struct route_table *const stand_routes[];
