@@ -4,7 +4,6 @@
 #include "cmd/kith_ask.h"
 #include "control/catalog/bus.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -91,11 +90,9 @@ int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, u
         {.path = TEXT("messages-ca.pem"), .text = TEXT("${messages.authority}")},
         {.path = TEXT("messages-servers"), .text = TEXT("${endpoint.kith-nats}")}};
     static const uint32_t backoff_ms[] = {1000, 2000, 5000};
-    char self[PATH_MAX];
-    ssize_t len = readlink("/proc/self/exe", self, sizeof(self));
     int status;
 
-    argv[0] = bytes_of(self, len > 0 ? (size_t)len : 0);
+    argv[0] = bytes_str("kith-bus"); /* each host finds it beside its own kith-run */
     spec->count = 1;
     spec->argv = argv;
     spec->argv_n = argv_n;
