@@ -101,6 +101,21 @@ int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char 
     return done ? 0 : CHILD_HOST;
 }
 
+/* setns() leads to the root of the namespace, which is not the runner's where that was started in a chroot. */
+static bool enter(int mounts, const char *runner)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%s/root", runner);
+    int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (root < 0)
+        return false;
+    bool entered = setns(mounts, CLONE_NEWNS) == 0 && fchdir(root) == 0 && chroot(".") == 0;
+    int error = errno;
+    close(root);
+    errno = error;
+    return entered;
+}
+
 bool secrets_join(void)
 {
     char path[64];
@@ -109,14 +124,14 @@ bool secrets_join(void)
     if (runner == NULL)
         return true;
     snprintf(path, sizeof path, "/proc/%s/ns/mnt", runner);
-    unsetenv(RUNSECRETS_MOUNTS);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
     bool joined = (fstat(fd, &other) == 0 && stat("/proc/self/ns/mnt", &own) == 0 &&
                    own.st_ino == other.st_ino) ||
-                  setns(fd, CLONE_NEWNS) == 0;
+                  enter(fd, runner);
     int error = errno;
+    unsetenv(RUNSECRETS_MOUNTS);
     close(fd);
     errno = error;
     return joined;
