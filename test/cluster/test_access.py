@@ -207,7 +207,7 @@ def wrong_tokens_are_told_apart_at_each_door(cluster):
 def all_programs_ask_with_the_token(cluster):
     """Those that open their own connection, too: probe by CURVE without a key, and earn, which could read http.token."""
     peer, token = cluster.peers[1], token_of(cluster, "looker", "viewer")
-    status, said = kith(cluster, peer.addr, token, "probe", peer.addr, "-o", "json")
+    status, said = kith(cluster, peer.addr, token, "probe", peer.addr, "--timeout", "20s", "-o", "json")
     expect("probe: " + said, '"h2"' in said, True)
     status, said = kith(cluster, peer.socket, token, "earn", "off")
     expect("earn: " + said, (status, "looker" in said and "lacks" in said), (1, True))
