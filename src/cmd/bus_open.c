@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define REQUEST_MS 15000 /* a new leader takes 4 to 9 s */
 #define LAST_US    (3 * KITH_SEC)
@@ -30,8 +31,7 @@ static int read_part(struct bytes *ret, const char *folder, const char *name, st
     return status;
 }
 
-/* $KITH_MESSAGES */
-static int by_folder(struct bus *ret, const char *folder, struct arena *mem)
+static int read_folder(struct bus *ret, const char *folder, struct arena *mem)
 {
     struct bytes text, *servers = arena_array(mem, BUS_SERVERS_MAX_ITEMS, sizeof(*servers));
     int status = read_part(&ret->key, folder, "messages.nk", mem);
@@ -51,6 +51,23 @@ static int by_folder(struct bus *ret, const char *folder, struct arena *mem)
         text = bytes_of(text.data + len + (comma != NULL), text.len - len - (comma != NULL));
     }
     return ret->servers_n ? KITH_DONE : kith_failed("%s/messages-servers is empty", folder);
+}
+
+/* $KITH_MESSAGES. A service that has become nobody cannot enter its own folder any more, and goes by what it read there
+ * last. The result is valid until the next call. */
+static int by_folder(struct bus *ret, const char *folder)
+{
+    static struct arena mem;
+    static struct bus last;
+    int status = KITH_DONE;
+
+    if (!last.servers_n || access(folder, X_OK) == 0) {
+        arena_reset(&mem);
+        last = (struct bus){0};
+        status = read_folder(&last, folder, &mem);
+    }
+    *ret = last;
+    return status;
 }
 
 /* `quiet`: once, and without a word. */
@@ -102,7 +119,7 @@ static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
     const char *folder = getenv("KITH_MESSAGES");
     struct bus who = {0};
     struct buf why = {0};
-    int status = folder ? by_folder(&who, folder, &k->mem) : by_peer(&who, k, /* quiet= */ false);
+    int status = folder ? by_folder(&who, folder) : by_peer(&who, k, /* quiet= */ false);
 
     *ret = (struct bus_link){.k = k, .turn = turn, .holder.is = who.holder};
     bus_renew(ret);
@@ -137,7 +154,7 @@ static int try_servers(struct bus_link *b)
     bool refused = false;
     const struct bus *own = b->holder.is ? bus_holder_key(b->k, &b->holder, &refused) : NULL;
 
-    if (refused || (folder && by_folder(&who, folder, &b->k->mem)))
+    if (refused || (folder && by_folder(&who, folder)))
         return KITH_FAILED;
     if (own)
         connect_as(b, own, &why);
