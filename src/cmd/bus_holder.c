@@ -16,6 +16,24 @@ static struct get_bus_key request_of(const struct bus_holder *h, struct access_r
     return (struct get_bus_key){.needs = last, .needs_n = last->may != ACCESS_RIGHT_DENY};
 }
 
+/* Who may not change a stream asks for that very change, so that the audit log says what was refused. */
+static int refuse_change(struct kith *k)
+{
+    static const char *const verbs[] = {[BUS_CHANGE_KIND_STREAM_NEW] = "stream new",
+                                        [BUS_CHANGE_KIND_STREAM_RM] = "stream rm",
+                                        [BUS_CHANGE_KIND_QUEUE_NEW] = "queue new",
+                                        [BUS_CHANGE_KIND_QUEUE_RM] = "queue rm",
+                                        [BUS_CHANGE_KIND_QUEUE_RETRY] = "queue retry"};
+    struct bus_link b = {.k = k, .holder.is = true};
+
+    for (size_t i = 0; i < sizeof(verbs) / sizeof(*verbs); i++) {
+        if (strcmp(k->verb->name, verbs[i]) == 0 &&
+            !bus_may(&b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
+            return bus_announce(&b, (enum bus_change_kind)i);
+    }
+    return KITH_DONE;
+}
+
 const struct bus *bus_holder_first_key(struct kith *k, int *ret_status)
 {
     static const char *const modest[] = {"send", "receive", "queue", "stream", "call", "call many"};
@@ -26,7 +44,8 @@ const struct bus *bus_holder_first_key(struct kith *k, int *ret_status)
         if (strcmp(k->verb->name, modest[i]) == 0)
             request.needs_n = 0;
     }
-    return ask(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
+    *ret_status = refuse_change(k);
+    return *ret_status ? NULL : ask(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
 }
 
 const struct bus *bus_holder_key(struct kith *k, const struct bus_holder *h, bool *ret_refused)

@@ -171,6 +171,8 @@ static void tell_change(struct telling *x, const struct change *request)
         buf_printf(&x->detail, "of the command %s", ulid_text(&request->command).s);
     else if (request->purge)
         buf_str(&x->detail, "with its data");
+    if (request->why.len)
+        buf_printf(&x->detail, "%s" BYTES_FMT, x->detail.len ? ", " : "", BYTES_ARG(request->why));
 }
 
 static void tell_batch(struct telling *x, const struct submit_batch *request)
@@ -358,7 +360,8 @@ static void take_refusal(struct audit *a, struct turn *t, const struct incoming 
                           : audit_refusals_admit(&a->refusals, t->now_us, says->accessor.len > 0)))
         return;
     begin(&r, in, says);
-    if (in->envelope->kind == WIRE_CHANGE || in->envelope->kind == WIRE_CHANGE_KEYS)
+    if (in->envelope->kind == WIRE_CHANGE || in->envelope->kind == WIRE_CHANGE_KEYS ||
+        in->envelope->kind == WIRE_BUS_CHANGE)
         (void)describe(&r, in);
     r.entry.command = (struct ulid){{0}}; /* there is no such command */
     name_key(&r, in, says);

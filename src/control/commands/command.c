@@ -421,6 +421,8 @@ static void note_args(struct draft *r, const struct change *request)
         draft_arg(r, "force", bytes_str("true"));
     if (request->purge)
         draft_arg(r, "purge", bytes_str("true"));
+    if (request->why.len)
+        draft_arg(r, "why", request->why);
 }
 
 /* What it is recorded as: members of earlier versions have to be able to read that. */

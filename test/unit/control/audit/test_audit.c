@@ -271,6 +271,8 @@ static void a_stream_that_is_removed_is_named(void **state)
     assert_int_equal(lines(w, 0, "\"verb\":\"stream_rm\""), 1);
     assert_int_equal(lines(w, 0, "\"object\":\"stream:ORDERS\",\"right\":\"run\""), 1);
     assert_false(ask(w, 0, "secret-bob", WIRE_BUS_CHANGE, &removal));
+    assert_int_equal(lines(w, 0, "\"verb\":\"stream_rm\""), 2);
+    assert_int_equal(lines(w, 0, "\"object\":\"stream:ORDERS\",\"right\":\"run\""), 2);
 }
 
 static bool is_traced(struct world *w, const struct ulid *command)
