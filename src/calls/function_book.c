@@ -76,6 +76,7 @@ bool function_book_read(struct function_book *b, struct bytes text, const char *
                                      .idempotent = json_is_true(json_object_get(f, "idempotent"))};
 
         function_book_add(b, bytes_str(name ? name : ""), &spec);
+        b->all[b->count - 1]->by_program = json_is_true(json_object_get(f, "program"));
     }
     json_decref(all);
     return name && b->count;
@@ -111,6 +112,11 @@ static bool allows(struct json_schema **schema, struct bytes text, const json_t 
     if (!*schema)
         *schema = schema_of(text, why);
     return *schema && json_schema_takes(*schema, value, why);
+}
+
+bool function_may_repeat(const struct known_function *f)
+{
+    return f && (f->spec.pure || f->spec.idempotent);
 }
 
 bool function_takes(struct known_function *f, const json_t *arguments, struct buf *why)

@@ -13,6 +13,7 @@
 struct known_function {
     struct function_spec spec; /* its texts end with a NUL */
     struct bytes service;
+    bool by_program; /* `run: {function: ...}`; only function_book_read() knows it */
     struct json_schema *input, *output; /* NULL: not read yet, or none */
 };
 
@@ -25,11 +26,15 @@ struct function_book {
 void function_book_deinit(struct function_book *b);
 void function_book_add(struct function_book *b, struct bytes service,
                        const struct function_spec *spec);
-/* As ${messages.functions} has them. False: it is not that. *service is in the book's memory. */
+/* As ${messages.functions} and ${messages.callable} have them.
+ * False: it is not that. *service is in the book's memory. */
 bool function_book_read(struct function_book *b, struct bytes text, const char **service);
 
 struct known_function *function_book_find(const struct function_book *b,
                                           struct bytes name); /* or NULL */
+
+/* It may be called once more when nobody knows whether it was done. NULL: it is not known, so it may not. */
+bool function_may_repeat(const struct known_function *f);
 
 /* False: *why names the place and the rule. */
 bool function_takes(struct known_function *f, const json_t *arguments, struct buf *why);

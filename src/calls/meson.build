@@ -1,7 +1,7 @@
 # Layer 4: calls of functions by name: what they take, who answers, what waits for what. Sees jansson and PCRE2.
 kith_calls = static_library(
     'kith_calls',
-    files('call_cache.c', 'call_graph.c', 'function_book.c', 'json_pattern.c', 'json_schema.c', 'json_value.c', 'schema_change.c', 'schema_example.c', 'schema_had.c', 'schema_meta.c', 'schema_names.c', 'schema_rules.c', 'schema_text.c'),
+    files('call_cache.c', 'call_errand.c', 'call_graph.c', 'call_watch.c', 'function_book.c', 'json_pattern.c', 'json_schema.c', 'json_value.c', 'schema_change.c', 'schema_example.c', 'schema_had.c', 'schema_meta.c', 'schema_names.c', 'schema_rules.c', 'schema_text.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,

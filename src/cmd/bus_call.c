@@ -27,28 +27,29 @@ enum { GONE = NATS_LOST + 1, NO_SERVER };
 static int request(struct caller *c, const char *function, const char *text, struct nats_frame *f)
 {
     uint64_t token = ++c->tokens, found;
-    struct caller_watch w = {0};
+    struct call_watch w = {0};
+    bool may_repeat = caller_may_repeat(c, function);
 
     caller_post(c, function, text, token);
-    caller_watch_sent(&w, c, function);
+    call_watch_sent(&w, may_repeat, ask_now());
     for (;;) {
         int r = nats_next(c->bus.nats, f, kith_time_min(c->until_us, w.lost_us));
 
         if (r == NATS_LATE && w.lost_us < c->until_us)
             r = GONE;
-        if ((r == GONE || r == NATS_LOST) && caller_may_repeat(c, function)) {
+        if ((r == GONE || r == NATS_LOST) && may_repeat) {
             if (r == NATS_LOST && caller_move(c))
                 return NO_SERVER;
             caller_post(c, function, text, token);
-            caller_watch_sent(&w, c, function);
+            call_watch_sent(&w, may_repeat, ask_now());
         } else if (r) {
             return r;
         } else if (nats_token(c->bus.nats, f, &found) && found == token) {
             if (!caller_is_early(c, function, f))
                 return 0;
-            caller_watch_early(&w);
-        } else if (caller_is_alive(c, f, &found) && found == token) {
-            caller_watch_heard(&w, ask_now());
+            call_watch_early(&w, ask_now());
+        } else if (caller_is_sign(c->bus.nats, f, &found) && found == token) {
+            call_watch_heard(&w, ask_now());
         }
     }
 }

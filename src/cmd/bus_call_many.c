@@ -17,7 +17,7 @@ struct many {
     struct call_graph *graph;
     struct call_cache *cache;
     struct call_step steps[CALL_GRAPH_MAX]; /* by number: what was asked */
-    struct caller_watch watches[CALL_GRAPH_MAX];
+    struct call_watch watches[CALL_GRAPH_MAX];
     kith_time looked_us;
     size_t waiting;
     uint64_t tokens; /* of former requests: an answer to one of them may come still */
@@ -27,7 +27,7 @@ static void post_step(struct many *m, const struct call_step *s)
 {
     char *text = json_dumps(s->arguments, JSON_COMPACT | JSON_ENCODE_ANY);
 
-    caller_watch_sent(&m->watches[s->number], &m->c, s->function);
+    call_watch_sent(&m->watches[s->number], caller_may_repeat(&m->c, s->function), ask_now());
     caller_post(&m->c, s->function, text, m->tokens + s->number + 1);
     free(text);
 }
@@ -61,7 +61,7 @@ static void make(struct many *m, const struct call_step *s)
         take_result(m, s, result);
     } else {
         m->steps[s->number] = *s;
-        m->watches[s->number] = (struct caller_watch){0};
+        m->watches[s->number] = (struct call_watch){0};
         m->waiting++;
         post_step(m, s);
     }
@@ -121,15 +121,15 @@ static void take_frame(struct many *m, const struct nats_frame *f, kith_time now
     uint64_t token;
     bool answers = nats_token(m->c.bus.nats, f, &token);
 
-    if ((!answers && !caller_is_alive(&m->c, f, &token)) || token <= m->tokens ||
+    if ((!answers && !caller_is_sign(m->c.bus.nats, f, &token)) || token <= m->tokens ||
         token > m->tokens + CALL_GRAPH_MAX || !m->steps[token - m->tokens - 1].function)
         return;
     size_t i = token - m->tokens - 1;
 
     if (!answers)
-        caller_watch_heard(&m->watches[i], now_us);
+        call_watch_heard(&m->watches[i], now_us);
     else if (caller_is_early(&m->c, m->steps[i].function, f))
-        caller_watch_early(&m->watches[i]);
+        call_watch_early(&m->watches[i], now_us);
     else
         take(m, &m->steps[i], f);
 }
@@ -142,7 +142,7 @@ static void move(struct many *m)
         return;
     }
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++)
-        m->watches[i] = (struct caller_watch){0};
+        m->watches[i] = (struct call_watch){0};
     repeat_lost(m, ask_now(), "its server of the message bus was lost; it may have been done");
 }
 

@@ -11,10 +11,7 @@
 
 #define INPUT_MAX (8u << 20)
 #define NOBODY    503
-#define SILENT_US                                                                                  \
-    (3 * KITH_SEC) /* who has said that it works on a call, and then nothing, is gone */
 #define SETTLE_US (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
-#define EARLY_US  (200 * KITH_MS)
 
 /* Whoever was called itself calls others in the time that it has left. */
 void caller_renew(struct caller *c)
@@ -26,18 +23,17 @@ void caller_renew(struct caller *c)
     c->until_us = ask_now() + (left_ms < most_ms ? left_ms : most_ms) * KITH_MS;
 }
 
-static void hear_workers(struct caller *c)
+void caller_hear_signs(struct nats *n)
 {
-    const char *name = nats_chunks(c->bus.nats);
-    char all[CALLER_ALIVE_SIZE + 1];
+    const char *name = nats_chunks(n);
+    struct buf all = {0};
 
     if (getenv("KITH_MESSAGES_NAME")) /* services may not */
         return;
     /* Below the inbox, as the last word of this name is. */
-    snprintf(c->alive, sizeof(c->alive), BUS_ALIVE "%.*s", (int)(strrchr(name, '.') + 1 - name),
-             name);
-    snprintf(all, sizeof(all), "%s>", c->alive);
-    nats_subscribe(c->bus.nats, all, "");
+    buf_printf(&all, BUS_ALIVE "%.*s>", (int)(strrchr(name, '.') + 1 - name), name);
+    nats_subscribe(n, buf_cstr(&all), "");
+    buf_deinit(&all);
 }
 
 int caller_open(struct caller *c, struct kith *k)
@@ -50,7 +46,7 @@ int caller_open(struct caller *c, struct kith *k)
         return status;
     if (!getenv("KITH_MESSAGES")) /* services cannot ask what there is */
         bus_learn_functions(k, NULL, &c->book);
-    hear_workers(c);
+    caller_hear_signs(c->bus.nats);
     return KITH_DONE;
 }
 
@@ -60,7 +56,7 @@ int caller_move(struct caller *c)
     int status = bus_open_again(&c->bus);
 
     if (status == KITH_DONE)
-        hear_workers(c);
+        caller_hear_signs(c->bus.nats);
     c->settled_us = ask_now() + SETTLE_US;
     return status;
 }
@@ -90,12 +86,12 @@ void caller_post(struct caller *c, const char *function, const char *text, uint6
               token);
 }
 
-bool caller_is_alive(const struct caller *c, const struct nats_frame *f, uint64_t *token)
+bool caller_is_sign(const struct nats *n, const struct nats_frame *f, uint64_t *token)
 {
     size_t before = strlen(BUS_ALIVE);
 
-    return c->alive[0] && bytes_starts(f->subject, bytes_str(c->alive)) &&
-           nats_token(c->bus.nats,
+    return bytes_starts(f->subject, bytes_str(BUS_ALIVE)) &&
+           nats_token(n,
                       &(struct nats_frame){
                           .subject = bytes_of(f->subject.data + before, f->subject.len - before)},
                       token);
@@ -103,27 +99,7 @@ bool caller_is_alive(const struct caller *c, const struct nats_frame *f, uint64_
 
 bool caller_may_repeat(const struct caller *c, const char *function)
 {
-    const struct known_function *known = function_book_find(&c->book, bytes_str(function));
-
-    return known && (known->spec.pure || known->spec.idempotent);
-}
-
-/* Of a call that has just been sent, at first with a zeroed watch. Nobody may take it up, since servers hand requests
- * to a host that has fallen silent, too; or who does never says so, and is slow: hence ever more patience. */
-void caller_watch_sent(struct caller_watch *w, const struct caller *c, const char *function)
-{
-    w->patience_us = w->patience_us ? 2 * w->patience_us : SILENT_US;
-    w->lost_us = caller_may_repeat(c, function) ? ask_now() + w->patience_us : KITH_NEVER;
-}
-
-void caller_watch_heard(struct caller_watch *w, kith_time now_us)
-{
-    *w = (struct caller_watch){.lost_us = now_us + SILENT_US};
-}
-
-void caller_watch_early(struct caller_watch *w)
-{
-    *w = (struct caller_watch){.lost_us = ask_now() + EARLY_US};
+    return function_may_repeat(function_book_find(&c->book, bytes_str(function)));
 }
 
 bool caller_is_early(const struct caller *c, const char *function, const struct nats_frame *f)
@@ -133,7 +109,7 @@ bool caller_is_early(const struct caller *c, const char *function, const struct 
 }
 
 /* What JetStream answers to a message that it has kept, to the blank. */
-static bool is_receipt(const struct nats_frame *f)
+bool caller_is_receipt(const struct nats_frame *f)
 {
     char start[160], end = 0;
 
@@ -156,10 +132,8 @@ bool caller_is_refused(const struct caller *c, const char *function, const struc
         buf_str(why, "nobody answers it: `kith functions` lists what there is");
     else if (says.len)
         buf_append(why, says.data, says.len);
-    else if (is_receipt(f))
-        buf_str(
-            why,
-            "a queue or stream takes that subject, and has kept this as a message: give the function another name");
+    else if (caller_is_receipt(f))
+        buf_str(why, CALLER_KEPT);
     return why->len > 0;
 }
 

@@ -6,7 +6,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #define DEADLINE_NS INT64_C(30000000000) /* after which comes again what was not acknowledged */
 #define AT_ONCE_US  (30 * KITH_SEC)      /* work that fails sooner has not come to run */
@@ -88,7 +87,8 @@ int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, u
     static const struct file_spec files[] = {
         {.path = TEXT("messages.nk"), .text = TEXT("${messages.key}"), .mode = 0600},
         {.path = TEXT("messages-ca.pem"), .text = TEXT("${messages.authority}")},
-        {.path = TEXT("messages-servers"), .text = TEXT("${endpoint.kith-nats}")}};
+        {.path = TEXT("messages-servers"), .text = TEXT("${endpoint.kith-nats}")},
+        {.path = TEXT(BUS_RULE_CALLABLE), .text = TEXT("${messages.callable}")}};
     static const uint32_t backoff_ms[] = {1000, 2000, 5000};
     int status;
 
@@ -101,7 +101,7 @@ int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, u
     spec->require = require;
     spec->require_n = 1;
     spec->files = files;
-    spec->files_n = 3;
+    spec->files_n = bytes_equal_str(spec->name, BUS_RULE_HELPER) ? 4 : 3;
     spec->bus.uses = true;
     spec->restart =
         (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3, .per_ms = 600000};
@@ -186,20 +186,27 @@ int bus_serve(struct kith *k)
 
 /* ---- what people do with them ---- */
 
-uint64_t bus_dead_count(struct bus_link *b, const char *queue)
+uint64_t bus_dead_count_of(struct bus_link *b, const char *filter)
 {
     struct bus_refusal refusal;
     const char *subject;
     const json_t *count;
     uint64_t ret = 0;
-    json_t *info =
-        bus_try(b, "STREAM.INFO." BUS_DEAD,
-                json_pack("{s:o}", "subjects_filter", json_sprintf("dead.%s.>", queue)), &refusal);
+    json_t *info = bus_try(b, "STREAM.INFO." BUS_DEAD,
+                           json_pack("{s:s}", "subjects_filter", filter), &refusal);
     json_t *subjects = json_object_get(json_object_get(info, "state"), "subjects");
 
     json_object_foreach(subjects, subject, count) ret += (uint64_t)json_integer_value(count);
     json_decref(info);
     return ret;
+}
+
+uint64_t bus_dead_count(struct bus_link *b, const char *queue)
+{
+    char filter[320];
+
+    snprintf(filter, sizeof(filter), "dead.%s.>", queue);
+    return bus_dead_count_of(b, filter);
 }
 
 /* One that is gone already is refused, which is as good. */

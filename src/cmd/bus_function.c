@@ -31,8 +31,8 @@ struct job {
     json_t *arguments;
     char *reply;
     struct traceparent trace;
-    kith_time tell_us, until_us;
-    bool runs, late;
+    kith_time tell_us, until_us, span_us;
+    bool patient, runs, late;
     struct program program;
 };
 
@@ -78,6 +78,12 @@ static void refuse(struct worker *w, const char *reply, unsigned code, const cha
     buf_deinit(&headers);
 }
 
+static void hand_back(struct worker *w, const char *reply)
+{
+    nats_say(w->nats, (struct nats_message){.subject = bytes_str(reply),
+                                            .headers = bytes_str(BUS_NOT_RUN ": true\r\n")});
+}
+
 static void forget(struct worker *w, size_t i)
 {
     struct job *j = &w->jobs[i];
@@ -100,6 +106,8 @@ static int start(struct worker *w, struct job *j)
     char *text = json_dumps(j->arguments, JSON_COMPACT | JSON_ENCODE_ANY);
     char name[FUNCTION_SPEC_NAME_MAX + 1], ms[24];
 
+    if (j->patient)
+        j->until_us = ask_now() + j->span_us;
     snprintf(name, sizeof(name), BYTES_FMT, BYTES_ARG(j->function->spec.name));
     snprintf(ms, sizeof(ms), "%" PRId64, ask_wall_ms() + (j->until_us - ask_now()) / KITH_MS);
     setenv("KITH_FUNCTION", name, 1);
@@ -178,7 +186,8 @@ static void tell(struct worker *w, struct job *j, kith_time now_us)
     if (now_us < j->tell_us)
         return;
     buf_printf(&to, BUS_ALIVE "%s", j->reply);
-    nats_say(w->nats, (struct nats_message){.subject = buf_bytes(&to)});
+    nats_say(w->nats, (struct nats_message){.subject = buf_bytes(&to),
+                                            .payload = bytes_str(j->runs ? "" : BUS_WAITS)});
     buf_deinit(&to);
     j->tell_us = now_us + KITH_SEC;
 }
@@ -196,7 +205,10 @@ static void go_on(struct worker *w)
         if (!over && !j->late)
             tell(w, j, now_us);
 
-        if (!over && !j->late && now_us >= j->until_us) {
+        if (told_to_end && j->patient && !j->runs) { /* it might not get its turn here */
+            hand_back(w, j->reply);
+            over = true;
+        } else if (!over && !j->late && now_us >= j->until_us) {
             j->late = true;
             refuse(w, j->reply, 504, "no answer in time");
             if (j->runs)
@@ -220,14 +232,14 @@ static void go_on(struct worker *w)
 
 /* ---- requests ---- */
 
-static kith_time until(const struct nats_frame *f)
+static kith_time span_us_of(const struct nats_frame *f)
 {
     uint64_t ms;
     struct bytes says = nats_frame_header(nats_frame_lines(f->headers), BUS_TIMEOUT);
 
     if (!says.len || !nats_number_read(&ms, says))
         ms = BUS_USUAL_MS;
-    return ask_now() + (kith_time)(ms < LONGEST_MS ? ms : LONGEST_MS) * KITH_MS;
+    return (kith_time)(ms < LONGEST_MS ? ms : LONGEST_MS) * KITH_MS;
 }
 
 static void take_call(struct worker *w, const struct nats_frame *f)
@@ -235,6 +247,7 @@ static void take_call(struct worker *w, const struct nats_frame *f)
     struct known_function *function = function_book_find(&w->book, f->subject);
     struct bytes text = trimmed(f->payload), known = {0};
     char *reply = bytes_to_str(f->reply);
+    bool patient = nats_frame_header(nats_frame_lines(f->headers), BUS_PATIENT).len > 0;
     struct buf why = {0};
     json_error_t error;
     json_t *arguments = text.len
@@ -251,17 +264,22 @@ static void take_call(struct worker *w, const struct nats_frame *f)
     if (why.len || known.len || w->jobs_n == JOBS) {
         if (known.len)
             answer(w, reply, known);
+        else if (patient && !why.len)
+            hand_back(w, reply);
         else
             refuse(w, reply, why.len ? 400 : 503,
                    why.len ? buf_cstr(&why) : "it has too much to do");
         json_decref(arguments);
         mem_free(reply);
     } else {
-        w->jobs[w->jobs_n++] = (struct job){.function = function,
-                                            .arguments = arguments,
-                                            .reply = reply,
-                                            .trace = bus_trace_read(f),
-                                            .until_us = until(f)};
+        w->jobs[w->jobs_n++] =
+            (struct job){.function = function,
+                         .arguments = arguments,
+                         .reply = reply,
+                         .trace = bus_trace_read(f),
+                         .until_us = patient ? KITH_NEVER : ask_now() + span_us_of(f),
+                         .span_us = span_us_of(f),
+                         .patient = patient};
         tell(w, &w->jobs[w->jobs_n - 1], ask_now()); /* before anything can go wrong */
     }
     buf_deinit(&why);

@@ -7,6 +7,7 @@
  * BUS_RULE_STATE, and how far it has acted stands once more in BUS_RULE_MARKS. Its results have ids of the rule, the
  * number of its last change, and of the messages that they are of.
  */
+#include "calls/function_book.h"
 #include "cmd/bus_verbs.h"
 #include "control/catalog/bus.h"
 #include "rules/rule_run.h"
@@ -15,7 +16,9 @@
 #define BUS_RULES          "KITH-RULES"
 #define BUS_RULE_STATE     "KITH-RULE-STATE"
 #define BUS_RULE_MARKS     "KITH-RULE-MARKS"
+#define BUS_RULE_CALLABLE  "callable.json" /* a file of BUS_RULE_HELPER: ${messages.callable} */
 #define BUS_RULE_DO_HELPER "kith-do"
+#define BUS_RULE_DO_QUEUE  "KITH-DO"
 #define BUS_RULE_DO        "$KITH.do"  /* commands come to $KITH.do.RULE */
 #define BUS_RULE_HOPS      "Rule-Hops" /* how many rules a message is the result of */
 #define BUS_RULE_SINCE                                                                             \
@@ -64,9 +67,17 @@ int bus_rule_do_prepare(struct bus_link *b);
 
 /* ---- what the service does ---- */
 
+struct rule_book { /* the functions that services declare; a zeroed one is valid */
+    struct function_book functions;
+    struct buf text;
+    kith_time due_us; /* when the file is read again */
+};
+void rule_book_deinit(struct rule_book *b);
+
 /* The connection by which messages and answers come. Nothing waits for it. */
 struct rule_line {
     struct bus_link link;
+    struct rule_book book;
     uint64_t tokens;
     kith_time
         read_us; /* all that came before has been read: only until then can something be overdue */
@@ -74,6 +85,7 @@ struct rule_line {
 
 /* A result on its way. */
 struct rule_waits {
+    struct rule_job *job; /* that counts it as a result; NULL for a command or a late message */
     int64_t kept_ms;
     bool circles; /* it has gone through too many rules */
     struct bytes call;
@@ -87,6 +99,8 @@ struct rule_calls {
     struct arena mem;
     struct rule_call *items;
     size_t first, n, room;
+    uint64_t results;      /* of those that wait, the ones that count as such */
+    kith_time answered_us; /* the last time that any was */
 };
 
 /* Results on their way, of all rules. */
@@ -115,6 +129,8 @@ void rule_calls_add(struct rule_calls *c, const struct rule_waits *w);
 bool rule_calls_wait(const struct rule_calls *c); /* some do */
 /* False: the token is not of one of these. */
 bool rule_calls_answer(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
+bool rule_calls_sign(struct rule_calls *c, uint64_t token,
+                     const struct nats_frame *f); /* likewise */
 /* Hands those that are over to `out`, and makes the next calls. Returns when to come again. */
 kith_time rule_calls_go_on(struct rule_calls *c, struct rule_out *out, struct rule_line *line);
 
@@ -170,6 +186,10 @@ struct rule_job {
     uint64_t saves;     /* how often it was kept, by all of its files */
     bool changed;       /* since then */
     bool acted;         /* it has had results since then */
+    uint64_t failed;    /* of its results, those that became dead letters */
+    kith_time told_us;  /* when its log last said so */
+    uint64_t shown_results, shown_waiting; /* at the last rule_job_show() */
+    kith_time show_us;                     /* when that is due again; 0: no call is out */
     kith_time saved_us;
     kith_time saving_us; /* what that took */
 };
@@ -177,5 +197,9 @@ struct rule_job {
 int rule_job_load(struct bus_link *b, struct rule_job *job);
 /* Only when all of its results are where they belong. */
 int rule_job_save(struct bus_link *b, struct rule_job *job);
+/* While calls are out it cannot be saved. Then its figures alone are kept for people, if they have changed: in
+ * BUS_RULE_MARKS, as NAME and BUS_RULE_FIGURES. That this fails is no reason to make the calls again. */
+#define BUS_RULE_FIGURES ".figures"
+void rule_job_show(struct bus_link *b, struct rule_job *job);
 
 #endif

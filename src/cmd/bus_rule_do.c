@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STREAM     "KITH-DO"
+#define STREAM     BUS_RULE_DO_QUEUE
 #define TRIES      5
 #define WAITS_S    5 /* for the next one, so that figures are told in time */
 #define FIGURES    32

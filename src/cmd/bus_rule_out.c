@@ -16,6 +16,7 @@
 #define KNOWN_US (10 * KITH_SEC)
 #define OUT_S    10
 #define HOPS_MAX 16
+#define QUIET_US (10 * KITH_SEC) /* between two lines of the log about a rule's dead letters */
 
 /* ---- where to ---- */
 
@@ -35,8 +36,23 @@ static bool is_kept(struct rule_out *out, struct bytes subject)
     return k->kept;
 }
 
-static int bury(struct rule_out *out, struct bus_letter l, struct bytes subject, const char *why)
+static void count_dead(struct rule_job *job, struct bytes subject, const char *why)
 {
+    job->failed++;
+    if (job->told_us && ask_now() < job->told_us + QUIET_US)
+        return;
+    job->told_us = ask_now();
+    kith_tell("%s: a message for " BYTES_FMT " is a dead letter: %s", job->name, BYTES_ARG(subject),
+              why);
+}
+
+static int bury(struct rule_out *out, const struct rule_waits *w, struct bytes subject,
+                const char *why)
+{
+    struct bus_letter l = w->letter;
+
+    if (w->job)
+        count_dead(w->job, subject, why);
     l.headers = bytes_str(
         arena_printf(&out->mem, BYTES_FMT "Dead-Subject: " BYTES_FMT "\r\nDead-Reason: %s\r\n",
                      BYTES_ARG(l.headers), BYTES_ARG(subject), why));
@@ -49,15 +65,15 @@ static int bury(struct rule_out *out, struct bus_letter l, struct bytes subject,
 /* ---- all ---- */
 
 /* One after the other, since one of them was refused. */
-static int store_each(struct rule_out *out, const struct bus_letter *letters, size_t n)
+static int store_each(struct rule_out *out, const struct rule_waits *const *all, size_t n)
 {
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < n; i++) {
         bus_renew(out->b);
         out->b->until_us = ask_now() + OUT_S * KITH_SEC;
-        if (bus_store(out->b, &letters[i], 1))
-            status = bury(out, letters[i], letters[i].subject, "its stream refuses it");
+        if (bus_store(out->b, &all[i]->letter, 1))
+            status = bury(out, all[i], all[i]->letter.subject, "its stream refuses it");
     }
     return status;
 }
@@ -75,6 +91,7 @@ static int say(struct rule_out *out, const struct bus_letter *l)
 
 static int flush(struct rule_out *out)
 {
+    const struct rule_waits *kept[BUS_TOGETHER];
     struct bus_letter letters[BUS_TOGETHER];
     size_t n = 0;
     int status = KITH_DONE;
@@ -83,18 +100,20 @@ static int flush(struct rule_out *out)
         struct rule_waits *w = &out->waits[i];
 
         if (w->circles)
-            status = bury(out, w->letter, w->letter.subject,
-                          "it went through 16 rules: do they go in circles?");
+            status =
+                bury(out, w, w->letter.subject, "it went through 16 rules: do they go in circles?");
         else if (w->failure.len)
-            status = bury(out, w->letter, w->call, arena_str(&out->mem, w->failure));
+            status = bury(out, w, w->call, arena_str(&out->mem, w->failure));
         else if (w->letter.subject.len && !is_kept(out, w->letter.subject))
             status = say(out, &w->letter);
         else if (w->letter.subject.len && !rule_seen(out, w))
-            letters[n++] = w->letter;
+            kept[n++] = w;
     }
+    for (size_t i = 0; i < n; i++)
+        letters[i] = kept[i]->letter;
     bus_renew(out->b);
     if (status == KITH_DONE && n && bus_store(out->b, letters, n))
-        status = store_each(out, letters, n);
+        status = store_each(out, kept, n);
     return status;
 }
 
@@ -166,7 +185,8 @@ void rule_out_take(void *arg, const struct rule_result *r)
     snprintf(hops, sizeof(hops), BUS_RULE_HOPS ": %" PRIu64 "\r\n", job->hops + 1);
     buf_printf(&id, "%s/%" PRIu64 "/%s", job->name, job->revision, r->id);
     if (r->subject.len || r->call.len)
-        add(job, &(struct rule_waits){.kept_ms = job->kept_ms,
+        add(job, &(struct rule_waits){.job = r->late ? NULL : job,
+                                      .kept_ms = job->kept_ms,
                                       .circles = job->hops >= HOPS_MAX,
                                       .call = r->call,
                                       .letter = {.subject = r->subject,

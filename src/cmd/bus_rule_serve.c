@@ -9,6 +9,7 @@
  * messages are looked at once more, and give the same results by the same ids.
  */
 #include "base/mem.h"
+#include "cmd/bus_caller.h"
 #include "cmd/bus_rule.h"
 #include "cmd/kith_ask.h"
 
@@ -47,6 +48,7 @@ static void end_job(struct serving *s, const char *name)
     if (!job)
         return;
     *at = job->next;
+    rule_out_flush(&s->out); /* results name their rule */
     rule_run_free(job->run);
     rule_calls_deinit(&job->calls);
     arena_deinit(&job->mem);
@@ -192,6 +194,11 @@ static void take(struct serving *s, const struct nats_frame *f)
     struct nats_delivery d;
     uint64_t token;
 
+    if (caller_is_sign(s->in.link.nats, f, &token)) {
+        for (struct rule_job *job = s->jobs; job && !rule_calls_sign(&job->calls, token, f);)
+            job = job->next;
+        return;
+    }
     if (!nats_token(s->in.link.nats, f, &token))
         token = 0;
     if (token && rule_source_ends(&s->files, token, f))
@@ -238,6 +245,17 @@ static kith_time ask_sources(struct serving *s, struct rule_job *job)
     return next_us;
 }
 
+/* Once a second; calls that are answered sooner cost nothing for it. */
+static void show(struct serving *s, struct rule_job *job)
+{
+    bool due = job->show_us && ask_now() >= job->show_us;
+
+    if (due || !job->show_us)
+        job->show_us = ask_now() + SAVE_US;
+    if (due)
+        rule_job_show(&s->out_link, job);
+}
+
 /* *next_us is lowered to when to come again. */
 static int look_after(struct serving *s, struct rule_job *job, kith_time *next_us)
 {
@@ -247,6 +265,7 @@ static int look_after(struct serving *s, struct rule_job *job, kith_time *next_u
         return KITH_DONE;
     *next_us = kith_time_min(*next_us, rule_calls_go_on(&job->calls, &s->out, &s->in));
     if (!rule_calls_wait(&job->calls) && !winds_up(job)) {
+        job->show_us = 0;
         *next_us = kith_time_min(*next_us, ask_sources(s, job));
         tick(job);
         *next_us = kith_time_min(*next_us, rule_calls_go_on(&job->calls, &s->out, &s->in));
@@ -255,6 +274,8 @@ static int look_after(struct serving *s, struct rule_job *job, kith_time *next_u
     if (s->out.failed || (ask_now() >= save_due_us(job) && rule_job_save(&s->out_link, job)))
         return KITH_FAILED;
     *next_us = kith_time_min(*next_us, save_due_us(job));
+    if (rule_calls_wait(&job->calls))
+        show(s, job);
     return KITH_DONE;
 }
 
@@ -304,6 +325,7 @@ static int serve(struct serving *s)
     kith_time next_us = 0;
     struct nats_frame f;
 
+    caller_hear_signs(in);
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = end}, NULL);
     for (size_t n = 0; !ends || any_waits(s); n++) {
         int r = nats_next(in, &f, /* until_us= */ 0);
@@ -346,8 +368,10 @@ static int open_and_serve(struct kith *k, unsigned turn)
         status = bus_open_roaming(&s.in.link, k, s.out_link.turn);
     if (status == KITH_DONE)
         status = serve(&s);
+    s.out.n = 0; /* what has not gone out is made again */
     while (s.jobs)
         end_job(&s, s.jobs->name);
+    rule_book_deinit(&s.in.book);
     json_decref(s.out.seen);
     arena_deinit(&s.out.mem);
     bus_close(&s.in.link);

@@ -91,6 +91,7 @@ static int read_memory(struct bus_link *b, struct rule_job *job, const struct bu
     int status = read_parts(b, job, head, &state, mem);
 
     job->kept_ms = kept_long_ago(head);
+    job->failed = number_in(head, "Rule-Failed");
     if (status == KITH_DONE && rule_run_load(job->run, buf_bytes(&state), ask_wall_ms()))
         status = kith_failed(
             "%s: what was kept of it cannot be read: `kith rule rm %s`, and apply it again",
@@ -164,17 +165,25 @@ static const char *print_places(const struct rule_job *job, struct arena *mem)
     return ret;
 }
 
-static const char *print_headers(const struct rule_job *job, size_t parts, struct arena *mem)
+/* The same, and what `kith rule list` shows. */
+static const char *print_figures(const struct rule_job *job, struct arena *mem)
 {
     struct rule_counts c = rule_run_counts(job->run);
 
+    return arena_printf(
+        mem,
+        "%sRule-Taken: %" PRIu64 "\r\nRule-Results: %" PRIu64 "\r\nRule-Waiting: %" PRIu64
+        "\r\nRule-Failed: %" PRIu64 "\r\nRule-Late: %" PRIu64 "\r\nRule-Keeps: %zu\r\n",
+        print_places(job, mem), c.taken, c.results - job->calls.results - job->failed,
+        job->calls.results, job->failed, c.late + c.wrong_time, c.panes);
+}
+
+static const char *print_headers(const struct rule_job *job, size_t parts, struct arena *mem)
+{
     return arena_printf(mem,
-                        "%sRule-Parts: %zu\r\nRule-Turn: %" PRIu64 "\r\nRule-Taken: %" PRIu64
-                        "\r\nRule-Results: %" PRIu64 "\r\nRule-Late: %" PRIu64
-                        "\r\nRule-Keeps: %zu\r\nNats-Expected-Last-Subject-Sequence: %" PRIu64
-                        "\r\n",
-                        print_places(job, mem), parts, job->turn, c.taken, c.results,
-                        c.late + c.wrong_time, c.panes, job->state_seq);
+                        "%sRule-Parts: %zu\r\nRule-Turn: %" PRIu64
+                        "\r\nNats-Expected-Last-Subject-Sequence: %" PRIu64 "\r\n",
+                        print_figures(job, mem), parts, job->turn, job->state_seq);
 }
 
 static int save_parts(struct bus_link *b, const struct rule_job *job, struct bytes state,
@@ -236,17 +245,32 @@ static int save_head(struct bus_link *b, struct rule_job *job, const char *heade
                        job->name, refusal.text);
 }
 
-static int save_mark(struct bus_link *b, const struct rule_job *job, struct arena *mem)
+static int save_mark(struct bus_link *b, const char *key, const char *headers, struct arena *mem)
 {
     struct ulid drawn = ask_fresh_id();
     struct ulid_text id = ulid_text(&drawn);
     struct bus_letter l = {.subject =
-                               bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", job->name)),
-                           .headers = bytes_str(print_places(job, mem)),
+                               bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", key)),
+                           .headers = bytes_str(headers),
                            .id = id.s};
 
     bus_renew(b);
     return bus_store(b, &l, 1);
+}
+
+void rule_job_show(struct bus_link *b, struct rule_job *job)
+{
+    uint64_t results = rule_run_counts(job->run).results;
+    struct arena mem = {0};
+
+    if (job->shown_results == results && job->shown_waiting == job->calls.results)
+        return;
+    if (save_mark(b, arena_printf(&mem, "%s" BUS_RULE_FIGURES, job->name), print_figures(job, &mem),
+                  &mem) == KITH_DONE) {
+        job->shown_results = results;
+        job->shown_waiting = job->calls.results;
+    }
+    arena_deinit(&mem);
 }
 
 int rule_job_save(struct bus_link *b, struct rule_job *job)
@@ -267,7 +291,7 @@ int rule_job_save(struct bus_link *b, struct rule_job *job)
         status =
             save_head(b, job, headers, bytes_of(all.data, all.len < size ? all.len : size), &mem);
     if (status == KITH_DONE && job->acted)
-        status = save_mark(b, job, &mem);
+        status = save_mark(b, job->name, print_places(job, &mem), &mem);
     job->changed = job->acted = false;
     job->saved_us = ask_now();
     job->saving_us = job->saved_us - began_us;

@@ -120,12 +120,45 @@ int bus_rules_reader(void *ret, struct bytes text, struct arena *mem, struct spe
 
 /* ---- showing them ---- */
 
-static void add_number(json_t *to, struct bytes headers, const char *name, const char *header)
+static uint64_t number_in(const struct bus_stored *m, const char *header)
 {
     uint64_t n = 0;
 
-    if (nats_number_read(&n, nats_frame_header(headers, header)))
-        json_object_set_new(to, name, json_integer((json_int_t)n));
+    nats_number_read(&n, nats_frame_header(m->headers, header));
+    return n;
+}
+
+/* Those of the time in which calls are out count until the rule is saved again, or its file is another one. */
+static void add_figures(json_t *to, struct bus_link *b, const char *name, uint64_t revision,
+                        struct arena *mem)
+{
+    static const char *const figures[][2] = {{"taken", "Rule-Taken"},
+                                             {"results", "Rule-Results"},
+                                             {"waiting", "Rule-Waiting"},
+                                             {"late", "Rule-Late"},
+                                             {"keeps", "Rule-Keeps"}};
+    struct bus_stored state = {0}, meanwhile = {0};
+    bool known = bus_bucket_get(b, &state, BUS_RULE_STATE, name, mem) == 0;
+
+    if (bus_bucket_get(b, &meanwhile, BUS_RULE_MARKS,
+                       arena_printf(mem, "%s" BUS_RULE_FIGURES, name), mem) == 0 &&
+        number_in(&meanwhile, "Rule-Revision") == revision &&
+        number_in(&meanwhile, "Rule-Saves") >= number_in(&state, "Rule-Saves")) {
+        state = meanwhile;
+        known = true;
+    }
+    for (size_t i = 0; known && i < sizeof(figures) / sizeof(*figures); i++)
+        json_object_set_new(to, figures[i][0],
+                            json_integer((json_int_t)number_in(&state, figures[i][1])));
+}
+
+/* Its results and calls, and its commands, which die in their queue. */
+static uint64_t dead_of(struct bus_link *b, const char *name, struct arena *mem)
+{
+    return bus_dead_count_of(b, arena_printf(mem, "dead." BUS_RULES ".%s.>", name)) +
+           bus_dead_count_of(
+               b, arena_printf(mem, "dead." BUS_RULE_DO_QUEUE "." BUS_WORKERS "." BUS_RULE_DO ".%s",
+                               name));
 }
 
 static json_t *describe(struct bus_link *b, const struct bus_stored *m, struct arena *mem)
@@ -133,7 +166,6 @@ static json_t *describe(struct bus_link *b, const struct bus_stored *m, struct a
     const char *name = arena_str(mem, m->subject) + strlen("$KV." BUS_RULES ".");
     struct bus_rules_read read = {0};
     struct spec_errors errors;
-    struct bus_stored state = {0};
 
     spec_errors_init(&errors, name, m->payload, mem);
     json_t *ret = bus_rules_reader(&read, m->payload, mem, &errors) || read.n != 1
@@ -141,19 +173,16 @@ static json_t *describe(struct bus_link *b, const struct bus_stored *m, struct a
                                   "its file has errors: of a newer version?")
                       : row(read.specs, NULL);
 
-    if (bus_bucket_get(b, &state, BUS_RULE_STATE, name, mem) == 0) {
-        add_number(ret, state.headers, "taken", "Rule-Taken");
-        add_number(ret, state.headers, "results", "Rule-Results");
-        add_number(ret, state.headers, "late", "Rule-Late");
-        add_number(ret, state.headers, "keeps", "Rule-Keeps");
-    }
+    bus_renew(b);
+    add_figures(ret, b, name, m->seq, mem);
+    json_object_set_new(ret, "dead", json_integer((json_int_t)dead_of(b, name, mem)));
     return ret;
 }
 
 int bus_rule_list(struct kith *k)
 {
-    static const char *const columns[] = {"rule",    "from", "to",    "taken",
-                                          "results", "late", "keeps", NULL};
+    static const char *const columns[] = {"rule",    "from", "to",   "taken", "results",
+                                          "waiting", "dead", "late", "keeps", NULL};
     struct arena mem = {0};
     struct bus_link b = {0};
     struct bus_stored m = {0};
@@ -253,6 +282,9 @@ static int forget(struct bus_link *b, const char *name, struct arena *mem)
 
     if (status == KITH_DONE)
         status = bus_bucket_erase(b, BUS_RULE_STATE, arena_printf(mem, "%s.>", name), mem);
+    if (status == KITH_DONE)
+        status = bus_bucket_erase(b, BUS_RULE_MARKS, arena_printf(mem, "%s" BUS_RULE_FIGURES, name),
+                                  mem);
     return status ? status : bus_bucket_erase(b, BUS_RULE_MARKS, name, mem);
 }
 

@@ -137,6 +137,7 @@ int bus_own_peer(struct kith *k);
 int bus_be_nobody(void);
 /* How many dead ones a queue has. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
+uint64_t bus_dead_count_of(struct bus_link *b, const char *subjects); /* in BUS_DEAD */
 bool bus_is_queue(const json_t *info); /* by what JetStream says of a stream */
 bool bus_is_own(const char *stream);   /* one that Kith itself needs */
 int bus_show_stream(struct bus_link *b, const char *name, bool queue);
@@ -165,6 +166,11 @@ int bus_replicas(const struct bus_link *b);
 #define BUS_TIMEOUT  "Kith-Timeout"
 #define BUS_USUAL_MS 30000
 #define BUS_GROUP    "q" /* as NATS's own libraries call it */
+/* A request with this header may wait for its turn as long as it has to: its time begins with its run. Until then the
+ * signs of life say BUS_WAITS, and it may be handed back by an answer with the header BUS_NOT_RUN. */
+#define BUS_PATIENT "Kith-Patient"
+#define BUS_WAITS   "waits"
+#define BUS_NOT_RUN "Kith-Not-Run"
 struct function_book;
 /* What the peer says of services, and what answers on the bus beside these; `b` NULL: the former alone. */
 void bus_learn_functions(struct kith *k, struct bus_link *b, struct function_book *ret);

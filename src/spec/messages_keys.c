@@ -66,6 +66,9 @@ void messages_check_variable(struct schema_context *c, const struct service_spec
             spec_error(c->errors, at,
                        "${messages." BYTES_FMT "} is for the service kith-nats alone",
                        BYTES_ARG(what));
+    } else if (bytes_equal_str(what, "callable")) {
+        if (!bytes_equal_str(spec->name, "kith-rules"))
+            spec_error(c->errors, at, "${messages.callable} is for the service kith-rules alone");
     } else if (bytes_equal_str(what, "functions")) {
         if (!spec->functions_n)
             spec_error(c->errors, at, "${messages.functions}: there are none in `functions:`");

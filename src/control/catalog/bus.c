@@ -48,6 +48,8 @@ bool bus_value_known(const struct service_spec *spec, struct bytes what)
         return bytes_equal_str(spec->name, BUS_SERVICE);
     if (bytes_equal_str(what, "functions"))
         return spec->functions_n > 0;
+    if (bytes_equal_str(what, "callable"))
+        return bytes_equal_str(spec->name, BUS_RULE_HELPER);
     return bytes_equal_str(what, "authority") ||
            ((bytes_equal_str(what, "key") || bytes_equal_str(what, "password")) &&
             (spec->bus.uses || bytes_equal_str(spec->name, BUS_SERVICE)));
@@ -316,10 +318,14 @@ void bus_value_print(struct buf *out, const struct values *v, struct bytes what)
         bus_keys_password(out, v->bus, v->service);
     else if (bytes_equal_str(what, "functions"))
         print_functions(out, v);
+    else if (bytes_equal_str(what, "callable"))
+        function_text_print_all(out, v->catalog);
 }
 
 void bus_values_changing(struct buf *out, const struct catalog *c, struct bytes what)
 {
     if (bytes_equal_str(what, "accounts"))
         print_accounts(out, c, /* bus= */ NULL);
+    else if (bytes_equal_str(what, "callable"))
+        function_text_print_all(out, c);
 }

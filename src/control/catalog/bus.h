@@ -9,6 +9,7 @@
  *   key          of the service itself, an nkey's seed
  *   password     the same for MQTT, where the service's name is the user
  *   functions    that it answers, as JSON
+ *   callable     those of all services, for BUS_RULE_HELPER alone
  *
  * The first two are for the service BUS_SERVICE alone. What a service may publish and subscribe is what its file says;
  * answers to its own requests come to _INBOX.SERVICE.>, and to what others ask it, it may answer.

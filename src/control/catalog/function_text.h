@@ -3,8 +3,12 @@
 /* ${messages.functions}, for what answers them: {"service": NAME, "functions": [...]}, each with its name and what the
  * service file says of it. */
 #include "base/buf.h"
-#include "wire/wire.h"
+#include "control/catalog/catalog.h"
 
 void function_text_print(struct buf *out, const struct service_spec *spec);
+
+/* ${messages.callable}: the functions of all services, as many as a file has room for. Each has no more than its name,
+ * whether it is pure or idempotent, and whether a "program" is run for each call. */
+void function_text_print_all(struct buf *out, const struct catalog *c);
 
 #endif

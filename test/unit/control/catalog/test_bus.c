@@ -100,6 +100,35 @@ static void test_mqtt_has_users_of_its_own(void **state)
     world_free(w);
 }
 
+static void test_rules_are_told_what_may_be_repeated(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec web = with_bus("web"), rules = with_bus(BUS_RULE_HELPER);
+    struct function_spec price = {.name = bytes_str("shop.price"), .version = bytes_str("1.0.0")};
+    struct catalog *c = &w->nodes[0].control->context.catalog;
+    struct values v = {.catalog = c, .bus = &(struct key32){{1}}};
+    struct arena mem = {0};
+
+    rules.files = &(struct file_spec){.text = bytes_str("${messages.callable}")};
+    rules.files_n = 1;
+    web.functions = &price;
+    web.functions_n = 1;
+    world_apply(w, 0, &web, 1);
+    uint64_t before = values_of_files(c, &rules);
+
+    price.idempotent = true;
+    world_apply(w, 0, &web, 1);
+    assert_false(values_of_files(c, &rules) == before);
+    assert_string_equal(resolve(&v, "${messages.callable}", &mem),
+                        "{\"functions\": [\n{\"name\": \"shop.price\", \"pure\": false, "
+                        "\"idempotent\": true, \"program\": false}]}\n");
+    assert_true(bus_value_known(&rules, bytes_str("callable")));
+    assert_false(bus_value_known(&web, bytes_str("callable")));
+    arena_deinit(&mem);
+    world_free(w);
+}
+
 /* Or any service could pass for a server. */
 static void test_keys_are_for_whom_they_are(void **state)
 {
@@ -121,6 +150,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_accounts_say_what_services_may_do),
         cmocka_unit_test(test_mqtt_has_users_of_its_own),
+        cmocka_unit_test(test_rules_are_told_what_may_be_repeated),
         cmocka_unit_test(test_keys_are_for_whom_they_are),
     };
 
