@@ -22,20 +22,6 @@ static json_t *taken(const json_t *object, const char *name)
     return json_incref(json_object_get(object, name));
 }
 
-bool bus_is_own(const char *stream)
-{
-    return strcmp(stream, BUS_DEAD) == 0 || strncmp(stream, "KITH-", 5) == 0 ||
-           strncmp(stream, "KV_KITH-", 8) == 0;
-}
-
-bool bus_is_queue(const json_t *info)
-{
-    const char *kept =
-        json_string_value(json_object_get(json_object_get(info, "config"), "retention"));
-
-    return kept && strcmp(kept, "workqueue") == 0;
-}
-
 /* ---- priorities ---- */
 
 /* The consumers of a queue with priorities, the highest first; others have the one without an end. */

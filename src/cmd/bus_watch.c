@@ -10,7 +10,10 @@
  * Hence this takes copies of its sockets (pidfd_getfd), and has the kernel give up whoever is silent. When the server
  * itself stands still they are shut down, so that clients and the other servers go on without it. It is not killed:
  * when it wakes it connects again.
+ *
+ * A second process measures the server (bus_meter.h), so that waiting for figures never delays the watch.
  */
+#include "cmd/bus_meter.h"
 #include "cmd/bus_verbs.h"
 #include "cmd/nats_socket.h"
 #include "control/bus/bus_service.h"
@@ -138,8 +141,6 @@ static void watch(const struct server *s)
     bool stood = false;
     int error = 0;
 
-    signal(SIGHUP, SIG_IGN); /* they are meant for the server */
-    signal(SIGTERM, SIG_IGN);
     for (unsigned step = 0; !error && !has_ended(s, STEP_MS); step++) {
         bool still = stands_still(s);
 
@@ -154,17 +155,31 @@ static void watch(const struct server *s)
         cannot(error);
 }
 
+static void meter(const struct server *s)
+{
+    bus_meter_run(s->host, s->port, s->pidfd);
+}
+
 /* The server does not depend on any of this. */
+static pid_t leave(const struct server *s, void (*work)(const struct server *s))
+{
+    pid_t child = s->pidfd < 0 ? -1 : fork();
+
+    if (child == 0) {
+        signal(SIGHUP, SIG_IGN); /* they are meant for the server */
+        signal(SIGTERM, SIG_IGN);
+        work(s);
+        _exit(0);
+    }
+    return child;
+}
+
 static void leave_watcher(struct server *s)
 {
     s->pid = getpid();
     s->pidfd = pidfd_open(s->pid, 0);
-    pid_t watcher = s->pidfd < 0 ? -1 : fork();
+    pid_t watcher = leave(s, watch);
 
-    if (watcher == 0) {
-        watch(s);
-        _exit(0);
-    }
     if (watcher < 0)
         cannot(errno);
     else
@@ -181,6 +196,9 @@ int bus_watch(struct kith *k)
     char *const *argv = (char *const *)(uintptr_t)(k->args.words + 1);
 
     leave_watcher(&s);
+    if (leave(&s, meter) < 0)
+        kith_tell(
+            "kith: cannot measure the server: this host has no figures of queues and streams");
     signal(SIGPIPE, SIG_DFL);
     execvp(argv[0], argv);
     if (errno == ENOENT && strcmp(argv[0], "nats-server") == 0)

@@ -1,6 +1,7 @@
 /* `kith plot` and `kith forecast`. */
 #include "cmd/kith_ask.h"
 #include "cmd/kith_terminal.h"
+#include "control/catalog/bus.h"
 #include "view/chart.h"
 #include "view/view_forecast.h"
 #include "view/view_history.h"
@@ -119,14 +120,36 @@ static const struct instances *find_service(struct kith *k, const char *name)
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_INSTANCES ? a.answer : NULL;
 }
 
+/* Each server's host has the same figures, but for its gaps. Who may not see the servers gets those of one. */
+static void ask_stream(struct kith *k, struct plot *p)
+{
+    const struct instances *found = find_service(k, BUS_SERVICE);
+    const char *series = arena_printf(&k->mem, "%s/%s/%s", p->what, p->slot, p->figure);
+
+    for (uint32_t i = 0; found && i < found->instances_n; i++) {
+        if (is_first_of_host(found, i))
+            ask_host(k, p, arena_printf(&k->mem, "%s", ulid_text(&found->instances[i].node).s),
+                     series);
+    }
+    if (p->answers_n) /* another one may keep no history */
+        p->status = KITH_DONE;
+    else if (p->status == KITH_DONE)
+        ask_host(k, p, "", series);
+}
+
 static void ask_all(struct kith *k, struct plot *p)
 {
     const struct instances *found = find_service(k, p->what);
+    bool stream = p->slot && (strcmp(p->what, "queue") == 0 || strcmp(p->what, "stream") == 0);
 
-    if (found) {
+    if (found) /* a service may be called so, too */
         ask_service(k, p, found);
-        return;
+    if (stream && !p->answers_n) {
+        p->status = KITH_DONE;
+        ask_stream(k, p);
     }
+    if (found || stream)
+        return;
     ask_host(k, p, p->what, arena_printf(&k->mem, "host/%s", p->figure));
     if (!p->answers_n && p->status == KITH_DONE)
         ask_host(k, p, p->what, arena_printf(&k->mem, "kith/%s", p->figure));

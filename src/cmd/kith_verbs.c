@@ -50,7 +50,8 @@ static const struct verb verbs[] = {
      "Of a service or slot: cpu, memory, restarts, checks, check_latency; of a service: healthy, wanted; of a host: cpu,\n"
      "memory, disk, disk_free, cpu_pressure, memory_pressure, io_pressure, net_in, net_out, and of its daemon gossip_in,\n"
      "gossip_out, lookups, commands. --since 6h, up to 60d; else 1h. Not on a terminal it is a table; -o json and csv\n"
-     "are for programs.\n",
+     "are for programs. Of the message bus: queue/NAME with waiting, taken, dead, bytes, in; stream/NAME with messages,\n"
+     "dead, bytes, in; kith-nats with connections, store, store_used.\n",
      kith_plot},
     {"forecast", "SERIES | SERVICE[/SLOT]|HOST FIGURE", 1, 2, 0,
      "what a figure will be, in minutes and in the next 48 hours",

@@ -70,6 +70,7 @@ programs += {'kith': {
 # The same with a client of the message bus: `kith` calls it for the verbs about that.
 programs += {'kith-bus': {
     'sources': files('bus_dead.c', 'bus_grow.c', 'bus_later.c', 'bus_link.c', 'bus_move.c', 'bus_open.c', 'bus_receive.c', 'bus_rule_calls.c', 'bus_rule_do.c', 'bus_rule_out.c', 'bus_rule_seen.c', 'bus_rule_serve.c', 'bus_rule_source.c', 'bus_rule_state.c', 'bus_rule_test.c', 'bus_rules.c', 'bus_send.c', 'bus_show.c', 'bus_streams.c', 'bus_tap.c', 'bus_topics.c', 'bus_verbs.c', 'bus_watch.c', 'nats.c', 'nats_inbox.c', 'nats_socket.c', 'nats_frame.c') +
+               files('bus_figures.c', 'bus_kinds.c', 'bus_meter.c') +
                files('bus_shovel_copy.c', 'bus_shovel_queue.c', 'bus_shovel_realm.c', 'bus_shovel_send.c', 'bus_shovel_serve.c', 'bus_shovel_shape.c', 'bus_shovel_store.c', 'bus_shovel_tidy.c') +
                files('bus_call.c', 'bus_call_many.c', 'bus_caller.c', 'bus_export.c', 'bus_grow_claim.c', 'bus_make.c', 'bus_holder.c', 'bus_function.c', 'bus_functions.c', 'bus_program.c', 'bus_grow_restore.c', 'bus_sweep.c'),
     'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, gnutls, jansson, sodium],

@@ -11,7 +11,7 @@ kith_shell = static_library(
     'kith_shell',
     files(
         'accepted.c', 'archivist.c', 'text_pages.c', 'shell_adopt.c', 'cgroup.c', 'checkplan.c', 'checks.c', 'clock.c', 'confine.c', 'container.c', 'container_user.c', 'counts.c', 'dial.c', 'execs.c', 'exec_plan.c', 'server_sockets.c', 'handshake.c', 'shell_host.c', 'hourly.c', 'images.c',
-        'alerts/alert_sender.c', 'alerts/mender.c', 'history/demand_watch.c', 'history/disk_trend.c', 'history/gossip_figures.c', 'history/history_answer.c', 'history/history_file.c', 'history/host_figures.c', 'history/needs.c', 'history/odd_watch.c', 'history/recorder.c', 'history/usage.c',
+        'alerts/alert_sender.c', 'alerts/mender.c', 'history/bus_sample.c', 'history/demand_watch.c', 'history/disk_trend.c', 'history/gossip_figures.c', 'history/history_answer.c', 'history/history_file.c', 'history/host_figures.c', 'history/needs.c', 'history/odd_watch.c', 'history/recorder.c', 'history/usage.c',
         'http_get.c', 'lineage.c', 'links.c', 'listen.c', 'log.c', 'logfmt.c', 'shell_lookups.c', 'loop.c',
         'mesh/entry_papers.c', 'mesh/mesh_actor.c', 'mesh/proxy.c', 'mesh/proxy_files.c', 'mesh/proxy_socket.c', 'mesh/request_socket.c',
         'mail.c', 'notify.c', 'numa.c', 'outlog.c', 'pid1.c', 'pollset.c', 'portmap.c', 'printed.c', 'procenv.c', 'procfs.c', 'procs.c', 'procs_find.c', 'procs_folder.c', 'procs_questions.c', 'queue.c', 'routes.c', 'rundir.c', 'runfiles.c', 'runsecrets.c',

@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from nats import Nats, Refused, with_program  # noqa: E402
+from web import get  # noqa: E402
 
 NET = "127.2.71"
 WRITING = threading.Lock()  # the files of the key
@@ -238,7 +239,16 @@ def people_use_a_queue(cluster):
     kith("queue", "retry", "mail")
     expect("it is back", kith("receive", "mail", "--ack", "--count", "1", "--timeout", "30s", timeout=60), "second\n")
     expect("a stream is read", "1 tea" in kith("receive", "ORDERS"), True)
-    kith("queue", "rm", "mail")
+    kith("send", "mail", "dies, for the history", timeout=60)
+    with Nats(servers[0], seed, authority) as worker:
+        worker.publish("$JS.API.CONSUMER.MSG.NEXT.mail.workers", b'{"batch": 9}', worker.inbox + ".work")
+        wait("another dead letter", lambda: cluster.peers[0].ask("queue", "mail")["dead"] == 1, 60)
+    kith("queue", "new", "slow", "--deadline", "1h")
+    for text in ("is taken", "waits", "waits too"):
+        kith("send", "slow", text, timeout=60)
+    with Nats(servers[0], seed, authority) as worker:
+        worker.publish("$JS.API.CONSUMER.MSG.NEXT.slow.workers", b'{"batch": 1}', worker.inbox + ".work")
+        expect("a slow worker has one", worker.next().payload, b"is taken")
 
 
 def some_come_first_and_some_later(cluster):
@@ -548,6 +558,21 @@ def kept(server, seed, authority):
         return 0
 
 
+def the_history_has_the_figures(cluster):
+    """Of the queues as people left them, at the host of each server, whichever leads; `kith plot` has them once."""
+    def figures(peer):
+        found = get(peer, "/api/v1/history?series=queue/*/*&from=30s&node=" + peer.name)[0]["series"]
+        return {s["series"]: s["values"] for s in found}
+
+    wanted = {"queue/slow/waiting": 2, "queue/slow/taken": 1, "queue/slow/dead": 0, "queue/mail/dead": 1}
+    for peer in cluster.peers:
+        wait("figures at " + peer.name, lambda peer=peer: all(n in figures(peer).get(name, []) for name, n in wanted.items()), 90)
+    lines = cluster.peers[0].ask("plot", "queue/mail", "dead")["series"]
+    expect("one line", [(s["series"], max(filter(None, s["values"]))) for s in lines], [("queue/mail/dead", 1)])
+    for name in ("mail", "slow"):
+        cluster.peers[0].kith("queue", "rm", name)
+
+
 def side_by_side(cluster):
     """Priorities and delays, many dead letters, and calls: none of them brings a new key, and each mostly waits."""
     with ThreadPoolExecutor() as pool:
@@ -567,7 +592,8 @@ def main():
         cluster.start("--messages")
         cluster.wait_alive(60)
         result = story(*on(cluster, it_starts_by_itself, services_have_rights, topics_and_subjects_are_one, people_use_a_queue,
-                           rules_follow_streams, side_by_side, a_host_dies, all_hear_the_one_that_is_back))
+                           rules_follow_streams, side_by_side, the_history_has_the_figures, a_host_dies,
+                           all_hear_the_one_that_is_back))
         cluster.peers[0].kith("stop", "--all", timeout=90)
         return result
 

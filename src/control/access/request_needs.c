@@ -1,5 +1,7 @@
 #include "control/access/request_needs.h"
 
+#include "control/catalog/bus.h"
+#include "control/catalog/bus_series.h"
 #include "control/catalog/service_status.h"
 #include "control/control_internal.h"
 #include "control/requests/find_instance.h"
@@ -230,13 +232,16 @@ static void history(struct needs *n, const void *request)
 
     for (uint32_t i = 0; i < r->series_n; i++) {
         struct bytes rest, kind = first_part(r->series[i], &rest), name = first_part(rest, &rest);
+        bool bus = bus_series_is(r->series[i]), one = name.len && !memchr(name.data, '*', name.len);
+        enum object_kind of = bus ? OBJECT_KIND_STREAM : OBJECT_KIND_SERVICE;
 
-        if (!bytes_equal_str(kind, "service") && !bytes_equal_str(kind, "instance"))
-            NEED_ALL(SEE, CLUSTER);
-        else if (name.len && !memchr(name.data, '*', name.len))
-            NEED(SEE, SERVICE, name);
+        if (bus || bytes_equal_str(kind, "service") || bytes_equal_str(kind, "instance"))
+            needs_add(n, ACCESS_RIGHT_SEE, one ? authority_one(of, name) : authority_all(of));
         else
-            NEED_ALL(SEE, SERVICE);
+            NEED_ALL(SEE, CLUSTER);
+        if (bytes_equal_str(kind, "*") &&
+            catalog_find(&n->control->context.catalog, bytes_str(BUS_SERVICE)))
+            NEED_ALL(SEE, STREAM);
     }
     if (!r->series_n)
         NEED_ALL(SEE, CLUSTER);

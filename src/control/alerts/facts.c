@@ -5,6 +5,7 @@
 #include "control/alerts/judge.h"
 #include "control/audit/audit.h"
 #include "control/catalog/bus.h"
+#include "control/catalog/bus_series.h"
 #include "control/catalog/realm_rows.h"
 #include "control/endpoints/mesh_trials.h"
 #include "control/placement/place.h"
@@ -231,6 +232,13 @@ static void tell_realms(struct gathering *g, const struct context *c, const stru
     }
 }
 
+static bool speaks_for_bus(const struct context *c)
+{
+    const struct ulid *host = bus_series_host(&c->catalog);
+
+    return host && ulid_equal(host, &c->self);
+}
+
 const struct figure *facts_now(const struct facts *f, const struct context *c, const struct turn *t,
                                struct arena *mem, uint32_t *ret_n)
 {
@@ -240,10 +248,12 @@ const struct figure *facts_now(const struct facts *f, const struct context *c, c
                   members_dead(c->catalog.members);
     struct gathering g = {.figures = arena_array(mem, room, sizeof(*g.figures)), .mem = mem};
     kith_time off_us = state_clock_off(t->state);
+    bool for_bus = speaks_for_bus(c);
 
-    if (measured)
-        memcpy(g.figures, f->measured, measured * sizeof(*g.figures));
-    g.count = measured;
+    for (uint32_t i = 0; i < measured; i++) {
+        if (for_bus || !bus_series_is(f->measured[i].series))
+            g.figures[g.count++] = f->measured[i];
+    }
     tell(&g, SERIES_UNSTORED, ONE * state_behind(t->state), FIGURE_UNIT_COUNT);
     tell(&g, SERIES_CLOCK, (uint64_t)(off_us < 0 ? -off_us : off_us), FIGURE_UNIT_MS);
     tell(&g, SERIES_MESH, f->mesh_out ? ONE : 0, FIGURE_UNIT_COUNT);
@@ -285,6 +295,8 @@ bool facts_judges(const struct facts *f, const struct context *c, const struct t
 {
     const struct service *s;
 
+    if (bus_series_is(series) && catalog_find(&c->catalog, bytes_str(BUS_SERVICE)))
+        return speaks_for_bus(c) && is_fresh(f, t);
     if (!judge_is_own(series)) {
         s = service_of(&c->catalog, series);
         return place_coordinates(&c->catalog, s ? &s->id : &cluster);

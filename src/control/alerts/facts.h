@@ -3,7 +3,7 @@
 /*
  * What alerts are judged by: figures of this host, as its history has them, and how members and services are, which one
  * host judges for all: the coordinator of a service, and for members and all else that of the zero id
- * (placement/place.h).
+ * (placement/place.h). Queues and streams are judged by the host of one server (catalog/bus_series.h).
  */
 #include "control/common/context.h"
 #include "wire/wire_figure.h"

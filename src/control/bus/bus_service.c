@@ -2,6 +2,7 @@
 
 #include "control/bus/bus_store.h"
 #include "control/catalog/bus.h"
+#include "control/catalog/bus_series.h"
 
 #define SIGNAL_HUP 1
 
@@ -84,6 +85,7 @@ static const struct port_spec ports_websocket[] = {
     PORTS, {.name = TEXT(BUS_WEBSOCKET), .port = BUS_PORT_WEBSOCKET}};
 #define PORTS_CLOSED 3u
 static const struct pair require[] = {{.key = TEXT(BUS_TAG), .value = TEXT("on")}};
+static const struct bytes meter_sees[] = {TEXT("DEAD")};
 static const uint32_t backoff_ms[] = {1000, 2000, 5000};
 
 /* The files by which users are known are read again while it runs. */
@@ -93,12 +95,13 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
      .mode = 0600,                                                                                 \
      .signal = SIGNAL_HUP},                                                                        \
         {.path = TEXT("server.pem"), .text = TEXT("${messages.certificate}"), .mode = 0600},       \
+        {.path = TEXT(BUS_METER_KEY), .text = TEXT("${messages.key}"), .mode = 0600},              \
         {.path = TEXT(BUS_STORE_FILE), .text = TEXT(BUS_STORE_SCRIPT)},                            \
     {                                                                                              \
         .path = TEXT("authority.pem"), .text = TEXT("${messages.authority}")                       \
     }
 
-#define FILES_N 5
+#define FILES_N 6
 #define FILES(conf)                                                                                \
     {                                                                                              \
         {.path = TEXT("nats.conf"), .text = TEXT(conf)}, REST                                      \
@@ -166,6 +169,7 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors
         .data = DATA_KIND_STATE,
         .files = servers > 1 ? together[doors] : alone[doors],
         .files_n = FILES_N,
+        .bus = {.uses = true, .streams = meter_sees, .streams_n = COUNT(meter_sees)},
         .require = require,
         .require_n = COUNT(require),
         .apart = true,

@@ -120,6 +120,8 @@ static void print_rights(struct buf *out, const struct service_spec *spec, bool 
         add(&l, BUS_ANSWER, spec->functions[k].name, "");
     if (bus->streams_n)
         add(&l, "", bytes_str("$JS.API.INFO"), "");
+    if (bytes_equal_str(spec->name, BUS_SERVICE)) /* for the figures of queues: bus_series.h */
+        add(&l, "", bytes_str("$JS.API.CONSUMER.INFO.*.*"), "");
     add_streams(&l, seeing_subjects, bus->streams, bus->streams_n);
     add_streams(&l, taking_subjects, bus->streams, bus->streams_n);
     buf_str(out,

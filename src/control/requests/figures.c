@@ -1,6 +1,7 @@
 #include "control/requests/figures.h"
 
 #include "control/alerts/alerts.h"
+#include "control/catalog/bus_series.h"
 #include "control/catalog/service_status.h"
 #include "control/common/context.h"
 #include "control/host/local.h"
@@ -237,9 +238,12 @@ static bool is_slot(const struct instance *i, struct bytes name)
     return is;
 }
 
-/* Of instance/SERVICE/SLOT/...: where that slot runs. NULL: it is about something else, or runs nowhere. */
+/* Of instance/SERVICE/SLOT/...: where that slot runs; of a queue or stream: where a server does. NULL: it is about
+ * something else, or runs nowhere. */
 static const struct ulid *host_of(const struct context *c, struct bytes series)
 {
+    if (bus_series_is(series))
+        return bus_series_host(&c->catalog);
     struct bytes kind = next_part(&series), service = next_part(&series), slot = next_part(&series);
     const struct service *s =
         bytes_equal_str(kind, "instance") ? catalog_find(&c->catalog, service) : NULL;

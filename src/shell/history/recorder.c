@@ -1,7 +1,9 @@
 #include "shell/history/recorder.h"
 #include "base/mem.h"
+#include "control/catalog/bus_series.h"
 #include "history/figure.h"
 #include "shell/clock.h"
+#include "shell/history/bus_sample.h"
 #include "shell/history/demand_watch.h"
 #include "shell/history/disk_trend.h"
 #include "shell/history/history_answer.h"
@@ -71,6 +73,16 @@ static void add_usage(struct recorder *r, const struct effect_figures *e, kith_t
     }
 }
 
+/* A host has one server of the message bus at most. */
+static void add_bus(struct recorder *r, const struct effect_figures *e, struct arena *mem)
+{
+    size_t n = 0;
+    for (uint32_t i = 0; i < e->processes_n && n == 0; i++)
+        n = bus_sample_read(r->points + r->points_n, r->config->data, e->processes[i].of,
+                            (int64_t)r->over_s * 1000, mem);
+    r->points_n += n;
+}
+
 static void tell(struct event_measure *m, struct figure *figures, const char *series,
                  uint64_t value)
 {
@@ -117,12 +129,14 @@ static void record(struct recorder *r, const struct effect_figures *e)
 {
     kith_time now_us = clock_now_us(), since_us = r->at_us > 0 ? now_us - r->at_us : 0;
     struct arena mem = {0};
-    r->points =
-        arena_array(&mem, HOST_FIGURES_MAX + 1 + USAGES * (size_t)e->processes_n + e->figures_n,
-                    sizeof *r->points);
+    r->points = arena_array(&mem,
+                            HOST_FIGURES_MAX + 1 + BUS_SERIES_MAX +
+                                USAGES * (size_t)e->processes_n + e->figures_n,
+                            sizeof *r->points);
     r->points_n = host_figures_take(&r->host, now_us, r->points);
     add_lookups(r, since_us);
     add_usage(r, e, since_us, &mem);
+    add_bus(r, e, &mem);
     keep_for_alerts(r, e);
     for (uint32_t i = 0; i < e->figures_n; i++)
         add(r, e->figures[i].series, e->figures[i].unit, e->figures[i].value,

@@ -1,5 +1,5 @@
 /* What idle capacity earns: the keys that kith-earn writes. Amounts are strings, and are rounded here only to be shown. */
-import {empty, heading, hostLink, missing, panel, said, serviceLink, state, when} from "./parts.js";
+import {empty, heading, hostLink, missing, said, serviceLink, sheet, state, when} from "./parts.js";
 import {openSignIn} from "./sign.js";
 import {use} from "./state.js";
 import {h} from "./view.js";
@@ -22,20 +22,6 @@ function amount(text) {
         return h("span", {class: "quiet", title: "not known"}, "–");
     const digits = Math.abs(Number(text)) < 1 ? 4 : 2;
     return h("span", {title: text}, Number(text).toLocaleString("en-GB", {minimumFractionDigits: 2, maximumFractionDigits: digits}));
-}
-
-/**
- * A short table, whose first column names its rows; nothing where it has none.
- * @param {string} title
- * @param {any[]} items
- * @param {Record<string, (item: any) => Child>} columns
- * @param {Child} [above]
- */
-function sheet(title, items, columns, above) {
-    const cells = Object.values(columns);
-    return !items.length ? null : panel(title, [above, h("div", {class: "wide-table", tabindex: "0", role: "group", "aria-label": title}, h("table", {class: "sheet"},
-        h("thead", null, h("tr", null, Object.keys(columns).map((name) => h("th", {scope: "col"}, name)))),
-        h("tbody", null, items.map((item) => h("tr", null, cells.map((cell, at) => h(at ? "td" : "th", {scope: at ? undefined : "row"}, cell(item))))))))]);
 }
 
 /** @param {any} status */

@@ -1,8 +1,9 @@
-/* Messages of topics, as they come, for as long as the page is in sight; and sending one. */
+/* Messages of topics, as they come, for as long as the page is in sight; and sending one. Above them are the queues and streams of the bus. */
 import {confirm} from "./actions.js";
 import {change} from "./api.js";
 import {note} from "./dialog.js";
 import {button, empty, heading, panel, said} from "./parts.js";
+import {queueOrStream, queuesAndStreams} from "./queues.js";
 import {draw, drawing, isShown} from "./state.js";
 import {h} from "./view.js";
 import {clock, count} from "./words.js";
@@ -86,7 +87,9 @@ function message(m) {
 }
 
 /** @type {import("./app.js").Page} */
-export function page(_, query) {
+export function page([kind, name], query) {
+    if (name && (kind === "queue" || kind === "stream"))
+        return queueOrStream(kind, name);
     const pattern = query.get("of") || ""; /* none at first: all would be also what hosts tell each other of their load */
     if (pattern)
         listen(pattern);
@@ -94,6 +97,7 @@ export function page(_, query) {
         title: "Messages",
         content: [
             heading("Messages", button("Send a message", send)),
+            ...queuesAndStreams(),
             h("div", {class: "filter"}, h("label", {for: "pattern"}, "Topics "), h("input", {
                 id: "pattern", value: pattern, maxlength: 255, spellcheck: "false", placeholder: "deploy.*.web", "aria-describedby": "pattern-means",
                 onchange: (/** @type {Event} */ event) => {

@@ -87,6 +87,20 @@ export function panel(title, content, beside, kind) {
 }
 
 /**
+ * A short table, whose first column names its rows; nothing where it has none.
+ * @param {string} title
+ * @param {any[]} items
+ * @param {Record<string, (item: any) => Child>} columns
+ * @param {Child} [above]
+ */
+export function sheet(title, items, columns, above) {
+    const cells = Object.values(columns);
+    return !items.length ? null : panel(title, [above, h("div", {class: "wide-table", tabindex: "0", role: "group", "aria-label": title}, h("table", {class: "sheet"},
+        h("thead", null, h("tr", null, Object.keys(columns).map((name) => h("th", {scope: "col"}, name)))),
+        h("tbody", null, items.map((item) => h("tr", null, cells.map((cell, at) => h(at ? "td" : "th", {scope: at ? undefined : "row"}, cell(item))))))))]);
+}
+
+/**
  * What stands where nothing is: why, and what to do.
  * @param {Child[]} content
  */

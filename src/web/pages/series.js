@@ -6,6 +6,9 @@ import {use} from "./state.js";
  * @typedef {{series: string, unit: string, from_ms: number, step_ms: number, values: Array<number | null>, forecast?: Forecast}} Series
  */
 
+/** @param {Array<number | null>} values */
+export const latest = (values) => values.reduce((/** @type {number | null} */ is, v) => v ?? is, null);
+
 /**
  * Series of one name are one: where the first has a gap, the next may know. Of hosts whose steps differ, the first counts.
  * @param {Series[]} all

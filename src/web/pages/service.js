@@ -262,7 +262,7 @@ function figures(name, instances) {
         const which = series.split("/")[2];
         return `#${which} ${places.has(which) ? "on " + places.get(which) : "before"}`;
     };
-    const own = ["cpu", "memory", "check_latency", "requests", "errors", "latency_p95"].map((figure) => `instance/${name}/*/${figure}`);
+    const own = ["cpu", "memory", "check_latency", "requests", "errors", "latency_p95", "connections", "store"].map((figure) => `instance/${name}/*/${figure}`);
     return charts([{series: [`service/${name}/*`]}, ...hostsOf(instances, HOSTS).map((node) => ({node, series: own}))], [
         {title: "Instances", of: /^service.*(healthy|wanted)$/, name: (s) => s.split("/")[2]},
         {title: "Processor", of: /\/cpu$/, name: slot},
@@ -271,6 +271,8 @@ function figures(name, instances) {
         {title: "Requests a second", of: /\/requests$/, name: slot},
         {title: "Errors", of: /\/errors$/, name: slot},
         {title: "95 % are answered within", of: /\/latency_p95$/, name: slot},
+        {title: "Connections", of: /\/connections$/, name: slot},
+        {title: "Messages on disk", of: /\/store$/, name: slot},
     ], changes);
 }
 

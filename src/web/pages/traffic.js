@@ -1,4 +1,5 @@
 /* What applications say of their services now: requests, errors and how fast they answer. Nothing is shown where none does. */
+import {latest} from "./series.js";
 import {use} from "./state.js";
 import {h} from "./view.js";
 
@@ -9,9 +10,6 @@ const EVERY_MS = 20000;
 
 /** @type {{of: any[], found: Map<string, Traffic>}} */
 let last = {of: [], found: new Map()};
-
-/** @param {Array<number | null>} values */
-const latest = (values) => values.reduce((/** @type {number | null} */ is, v) => v ?? is, null);
 
 /**
  * By the services' names.

@@ -737,10 +737,38 @@ static void a_subscription_ends_with_its_right(void **state)
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+/* That there is no such host is told only to who may ask. */
+static bool sees_series(struct world *w, const char *token, const char *name)
+{
+    struct bytes series = bytes_str(name);
+
+    ask(w, 0, token, WIRE_GET_HISTORY,
+        &(struct get_history){.series = &series, .series_n = 1, .node = bytes_str("nowhere")});
+    return world_refused(w, "there is no member");
+}
+
+static void figures_of_a_queue_are_for_who_sees_it(void **state)
+{
+    struct world *w = *state;
+
+    give(w, role("shop", "see stream:shop-*"));
+    give(w, role("hosts", "see cluster"));
+    give(w, role("both", "see cluster see stream:*"));
+    assert_true(sees_series(w, "hosts", "*/*/healthy"));
+    assert_true(apply(w, NULL, world_spec(BUS_SERVICE, 1, NULL)));
+    assert_true(sees_series(w, "shop", "queue/shop-mail/*"));
+    assert_false(sees_series(w, "shop", "stream/ORDERS/in"));
+    assert_false(sees_series(w, "shop", "queue/*/waiting"));
+    assert_false(sees_series(w, "hosts", "queue/shop-mail/waiting"));
+    assert_false(sees_series(w, "hosts", "*/*/waiting"));
+    assert_true(sees_series(w, "both", "*/*/waiting"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(revocation_beats_any_concurrent_change),
+        STORY(figures_of_a_queue_are_for_who_sees_it),
         STORY(a_revocation_for_all_names_who_is_cut_off),
         STORY(tokens_of_every_wrong_kind_are_told_apart),
         STORY(many_wrong_tokens_are_one_line_a_minute),

@@ -507,6 +507,69 @@ static void test_a_growth_of_the_bus_that_does_not_end_is_told(void **state)
 }
 
 /* Until somebody applies the service with another `traffic:`, or none. */
+static unsigned server_host(struct world *w, uint32_t slot)
+{
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(world_service(w, 0, BUS_SERVICE))) {
+        if (slot-- == 0)
+            break;
+    }
+    unsigned k = 0;
+
+    while (!ulid_equal(&w->nodes[k].control->context.self, instance_node(i)))
+        k++;
+    return k;
+}
+
+/* The hosts of the other servers have the opposite: they are far behind. */
+static void tell_waiting(struct world *w, unsigned host, uint64_t value, kith_time for_us)
+{
+    for (kith_time at_us = 0; at_us < for_us; at_us += 10 * KITH_SEC) {
+        for (unsigned k = 0; k < w->nodes_n; k++) {
+            struct figure one = {.series = bytes_str("queue/mail/waiting"),
+                                 .value = k == host ? value : 9000 - value};
+
+            if (!w->nodes[k].up)
+                continue;
+            struct turn t = world_begin(&w->nodes[k]);
+
+            control_measure(w->nodes[k].control, &t,
+                            &(struct event_measure){.figures = &one, .figures_n = 1});
+            world_finish(&w->nodes[k], &t);
+        }
+        pass(w, 10 * KITH_SEC);
+    }
+}
+
+static void test_a_queue_is_judged_by_one_server_and_then_by_the_next(void **state)
+{
+    (void)state;
+    const struct alert_rule rule = {
+        .name = bytes_str("grows"), .series = bytes_str("queue/*/waiting"), .value = 5000};
+    struct service_spec bus = world_spec(BUS_SERVICE, 3, NULL);
+    struct world *w = world_new(3);
+
+    bus.apart = true;
+    world_apply(w, 0, &bus, 1);
+    put_rules(w, &rule, 1);
+    until(w, world_healthy(w, 0, BUS_SERVICE) == 3, KITH_MIN);
+    unsigned first = server_host(w, 0), second = server_host(w, 1);
+
+    tell_waiting(w, first, 0, KITH_MIN);
+    assert_int_equal(begun(w, "grows"), 0);
+    tell_waiting(w, first, 9000, KITH_MIN);
+    int64_t since_ms = begun(w, "grows");
+
+    assert_true(since_ms != 0);
+    world_kill(w, first);
+    tell_waiting(w, second, 9000, 2 * KITH_MIN);
+    assert_int_equal(begun(w, "grows"), since_ms);
+    tell_waiting(w, second, 0, 20 * KITH_SEC);
+    assert_int_equal(begun(w, "grows"), 0);
+    world_free(w);
+}
+
 static void test_a_trial_that_was_withdrawn_is_told(void **state)
 {
     (void)state;
@@ -546,6 +609,7 @@ int main(void)
         cmocka_unit_test(test_a_name_that_there_is_not_is_told),
         cmocka_unit_test(test_a_mesh_that_does_not_work_is_told),
         cmocka_unit_test(test_a_growth_of_the_bus_that_does_not_end_is_told),
+        cmocka_unit_test(test_a_queue_is_judged_by_one_server_and_then_by_the_next),
         cmocka_unit_test(test_a_trial_that_was_withdrawn_is_told),
         cmocka_unit_test(test_an_alert_keeps_its_beginning_whoever_judges_it),
         cmocka_unit_test(test_an_own_alert_outlasts_a_restart_of_its_host),

@@ -1,0 +1,55 @@
+#ifndef KITH_CMD_BUS_FIGURES_H
+#define KITH_CMD_BUS_FIGURES_H
+/*
+ * The figures of the history (control/catalog/bus_series.h) out of what one server of the message bus says of itself.
+ * Nothing here reaches outside.
+ *
+ * What the monitoring pages do not have is asked of JetStream, so it does not matter whether this server leads. A
+ * stream that has no leader has gaps: its server may be cut off, and far behind. Of more than BUS_SERIES_STREAMS, the
+ * dead letters come first, then queues, then streams, each by name. Kith's and MQTT's own streams have no figures.
+ */
+#include "base/arena.h"
+#include "base/time.h"
+#include "wire/gen/history.h"
+
+#include <jansson.h>
+
+#define BUS_FIGURES_JSZ  "/jsz?consumers=true&config=true"
+#define BUS_FIGURES_VARZ "/varz"
+
+struct bus_figures { /* a zeroed one is valid */
+    json_t *stored;  /* by stream: the number of its last message, at the last sample */
+    kith_time at_us; /* of that */
+    json_t *dead;    /* by stream: its dead letters. NULL: not known */
+    json_int_t dead_messages, dead_last; /* what the stream of dead letters had then */
+};
+
+void bus_figures_deinit(struct bus_figures *f);
+
+/* A monitoring page, which is the caller's. NULL: it is no JSON. */
+json_t *bus_figures_page(const char *text);
+
+/* Whether the dead letters have to be counted anew, which the monitoring pages do not do. */
+bool bus_figures_lack_dead(struct bus_figures *f, const json_t *jsz);
+/* `info`: what JetStream says of their stream, with all its subjects; NULL: it has not answered. */
+void bus_figures_count_dead(struct bus_figures *f, const json_t *info);
+
+#define BUS_FIGURES_WORKERS                                                                        \
+    256u /* consumers that are asked about; queues with further ones have gaps */
+
+struct bus_workers {     /* a consumer of a queue that has messages, led by another server */
+    const char *subject; /* at which that one is asked */
+    json_t *detail;      /* of jsz */
+};
+
+/* Version 2.9 knows what workers have taken only where it leads them. That is struck from `jsz`, and is a gap unless
+ * bus_figures_taken() puts it back. Returns how many; `ret` has room for BUS_FIGURES_WORKERS, subjects are in mem. */
+size_t bus_figures_lack_taken(struct bus_workers *ret, json_t *jsz, const json_t *varz,
+                              struct arena *mem);
+void bus_figures_taken(const struct bus_workers *w, const json_t *info); /* NULL: it was refused */
+
+/* One sample, without its from_ms; in mem. `jsz` and `varz` are these pages, or NULL. `now_us` is monotonic. */
+struct history_values bus_figures_sample(struct bus_figures *f, const json_t *jsz,
+                                         const json_t *varz, kith_time now_us, struct arena *mem);
+
+#endif
