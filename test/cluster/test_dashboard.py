@@ -342,6 +342,7 @@ def settings_follow_a_person(cluster, b):
     first, second = cluster.peers[:2]
     for peer in (first, second):
         b.open(ui(peer, "settings"))
+        b.sees("Sign ")  # in or out: the page knows by now
         b.click("button", "Sign in" if "Sign out" not in b.text() else "Sign out")
         b.sees("Sign in")
         b.open(ui(peer, "settings"))
