@@ -62,11 +62,11 @@ class Lab(Cluster):
         return (status, body) == (200, "true")
 
     def runs(self):
-        """Of the job: when the last one began."""
-        return max((i["started"] or "" for i in self.last.ask("instances", "tick")), default="")
+        """Of the job: the time of the last one, once that has ended well."""
+        return max((job["last"] for job in self.last.ask("jobs") if job["result"] == "ok"), default="")
 
     def expect_all_goes_on(self):
-        before = self.runs()
+        before = max(job["last"] or "" for job in self.last.ask("jobs"))
         wait("a conditional write", self.count, 20)
         expect("the lock", put(self.last, "/v1/kv/lock?acquire=" + self.session), (200, "true"))
         wait("the next run of the job", lambda: self.runs() > before, 40)
