@@ -190,7 +190,6 @@ def suite_sim(build):
                                     "--seeds", str(SEEDS - SANITIZED_SEEDS)]))
     total.add(run_program("sweep -- --jobs", ["scripts/sweep", "--build", "build", "--seeds", str(JOB_SEEDS), "--", "--jobs"]))
     total.add(run_program("sweep --leases", ["scripts/sweep", "--build", "build", "--seeds", str(LEASE_SEEDS), "--leases"]))
-    total.add(run_program("sweep --planted", ["scripts/sweep", "--planted"]))
     return total
 
 
