@@ -15,7 +15,7 @@ from bench_calls import calls, start
 from cluster import ROOT, Cluster, Failed, Peer, wait
 from fetch import fetched, for_services
 from foreign import Foreign
-from nats import Nats, Refused, server_program
+from nats import Nats, Refused, is_acknowledgement, server_program
 
 PARTS = ("rate", "dead", "calls", "stop", "cache")
 MESSAGES, IN_FLIGHT, LETTERS = 640, 64, 5000
@@ -159,7 +159,7 @@ def acknowledged(client: Nats, number: int) -> bool:
     with contextlib.suppress(TimeoutError):
         while (answer := client.next()).subject != reply:
             pass
-        if b'"seq"' in answer.payload:
+        if is_acknowledgement(answer.payload):
             return True
         time.sleep(REPEAT_S)
     return False

@@ -54,3 +54,10 @@ run_quietly() {
     fi
     rm -f "$run_log"
 }
+
+# use_newer_nats: tests of the message bus take the server that the manual asks for, unless $KITH_NATS names another one.
+use_newer_nats() {
+    [ -z "${KITH_NATS-}" ] || return 0
+    export KITH_NATS="$root/build/nats-server-newer/nats-server"
+    [ -x "$KITH_NATS" ] || "$root/deploy/debian/get-nats-server" "$(dirname -- "$KITH_NATS")" >&2
+}

@@ -6,6 +6,7 @@ import binascii
 import functools
 import json
 import os
+import shutil
 import socket
 import ssl
 import subprocess
@@ -13,7 +14,7 @@ import tempfile
 from typing import Any, NamedTuple
 
 from cluster import Failed
-from fetch import fetched, for_services
+from fetch import fetched
 
 _PKCS8 = bytes.fromhex("302e020100300506032b657004220420")  # before the seed of an Ed25519 key: RFC 8410
 
@@ -46,9 +47,17 @@ def _user(seed: str) -> str:
 
 
 def server_program(folder: str) -> str:
-    """Debian's nats-server, as a copy in a cluster's folder. One that runs cannot be copied over."""
+    """Debian's nats-server, or the program $KITH_NATS, as a copy in a cluster's folder. One that runs cannot be copied over."""
     there = os.path.join(folder, "nats-server")
-    return there if os.path.exists(there) else str(for_services(fetched(["nats-server"], "usr/sbin/nats-server"), folder))
+    if not os.path.exists(there):
+        shutil.copy(os.environ.get("KITH_NATS") or fetched(["nats-server"], "usr/sbin/nats-server"), there)
+    return there
+
+
+def is_acknowledgement(payload: bytes) -> bool:
+    """Of a stream. Version 2.10 calls a message a duplicate, with the number 0, while its first copy is not stored yet."""
+    says = json.loads(payload) if payload else {}
+    return bool(says.get("seq")) and "error" not in says
 
 
 def with_program(service_file: str, folder: str) -> str:
@@ -79,6 +88,7 @@ class Nats:
         plain = socket.create_connection((host, int(port)), timeout)
         self.socket: socket.socket = plain
         info = json.loads(self._line().split(b" ", 1)[1])
+        self.version = tuple(int(number) for number in info["version"].split(".")[:2])
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if authority:
             self.socket = ssl.create_default_context(cadata=authority).wrap_socket(plain, server_hostname=host)

@@ -53,8 +53,7 @@ static int create_all(struct bus_link *b)
     int status = bus_dead_stream(b);
 
     if (status == KITH_DONE)
-        status =
-            create(b, BUS_ADVISORIES, "$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.>", "workqueue");
+        status = create(b, BUS_ADVISORIES, BUS_DEAD_ADVISORY ">", "workqueue");
     if (status == KITH_DONE)
         status = create(b, BUS_LATER, "later.>", "workqueue");
     if (status == KITH_DONE)
@@ -151,13 +150,9 @@ static int move_and_sweep(struct bus_link *links, unsigned turn)
 
     for (size_t i = 0; i < BUS_LINKS; i++)
         all[i] = links[i].nats;
-    if (bus_replicas(&links[0]) == 1) {
-        bus_move(all, KITH_NEVER);
-    } else {
-        while (bus_move(all, ask_now() + SWEEP_EVERY)) {
-            if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].k, turn) == KITH_DONE)
-                sweep_queues(&sweep);
-        }
+    while (bus_move(all, ask_now() + SWEEP_EVERY)) {
+        if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].k, turn) == KITH_DONE)
+            sweep_queues(&sweep);
     }
     sweep_deinit(&sweep);
     return kith_failed("a server of the message bus is lost or silent: trying the next one");

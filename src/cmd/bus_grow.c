@@ -414,6 +414,8 @@ int bus_grow(struct kith *k)
         status = empty_and_convert(&b);
     if (status == KITH_DONE)
         status = grow_restore(&b);
+    if (status == KITH_DONE)
+        bus_warn_of_version(&b);
     bus_close(&b);
     return end_growth(k, status);
 }

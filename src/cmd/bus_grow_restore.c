@@ -152,16 +152,19 @@ static bool has_consumers(struct bus_link *b, const char *name, const json_t *in
 /* Until the other two servers have all of it: then the loss of one costs nothing. */
 static int wait_for_copies(struct bus_link *b, const char *name)
 {
+    struct bus_refusal refusal;
     char what[160];
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
     for (;;) {
-        json_t *info = bus_ask(b, what, NULL);
+        json_t *info = bus_try(b, what, NULL, &refusal);
         bool done = is_everywhere(info) && has_consumers(b, name, info);
 
         json_decref(info);
-        if (done || !info)
-            return done ? KITH_DONE : KITH_FAILED;
+        if (done)
+            return KITH_DONE;
+        if (!info && refusal.code != 404) /* for a moment only the server that got it knows of it */
+            return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
         if (ask_now() >= b->until_us)
             return kith_failed("%s is back, but not on all three servers yet: its copy stays in %s",
                                name, kith_word(b->k, 0));

@@ -13,6 +13,9 @@
 #define NO_PEERS                                                                                   \
     10005 /* of JetStream's errors: servers that have just started do not know each other yet */
 #define STORE_FULL 10077 /* of JetStream's errors: "maximum messages exceeded" and the like */
+#define ID_IN_PROCESS                                                                              \
+    10158            /* likewise: a message with this id is on its way to the other servers */
+#define TOO_MANY 429 /* as of HTTP */
 #define NO_LEADER                                                                                  \
     "the servers of the message bus cannot do it now: `kith logs kith-nats` may say why"
 
@@ -25,26 +28,37 @@ static void refuse(struct bus_refusal *ret, int code, const char *text)
     snprintf(ret->text, sizeof(ret->text), "%s", text ? text : "refused");
 }
 
+/* What 2.10 says of a message whose first copy is only on its way to the other servers, and may never get there. */
+static bool is_false_duplicate(const json_t *answer)
+{
+    return json_is_true(json_object_get(answer, "duplicate")) &&
+           !json_integer_value(json_object_get(answer, "seq"));
+}
+
+static int code_of(const json_t *error)
+{
+    int code = (int)json_integer_value(json_object_get(error, "code"));
+    json_int_t which = json_integer_value(json_object_get(error, "err_code"));
+
+    if (which ==
+        STORE_FULL) /* with the code of servers that have no leader yet, or read their accounts */
+        return REFUSED;
+    return which == NO_PEERS || which == ID_IN_PROCESS || code == TOO_MANY ? BUS_UNAVAILABLE : code;
+}
+
 json_t *bus_accept(struct bytes text, struct bus_refusal *ret)
 {
     json_t *answer = json_loadb((const char *)text.data, text.len, JSON_ALLOW_NUL, NULL);
     json_t *error = json_object_get(answer, "error");
 
-    if (json_is_object(answer) && !error)
-        return answer;
-    if (error) {
-        int code = (int)json_integer_value(json_object_get(error, "code"));
-        json_int_t which = json_integer_value(json_object_get(error, "err_code"));
-
-        /* A full stream refuses with the code of servers that have no leader yet, or read their accounts. */
-        refuse(ret,
-               which == STORE_FULL ? REFUSED
-               : which == NO_PEERS ? BUS_UNAVAILABLE
-                                   : code,
-               json_string_value(json_object_get(error, "description")));
-    } else {
+    if (error)
+        refuse(ret, code_of(error), json_string_value(json_object_get(error, "description")));
+    else if (!json_is_object(answer))
         refuse(ret, BUS_UNAVAILABLE, "its answer is no JSON");
-    }
+    else if (is_false_duplicate(answer))
+        refuse(ret, BUS_UNAVAILABLE, "a message with this id is not stored yet");
+    else
+        return answer;
     json_decref(answer);
     return NULL;
 }

@@ -189,6 +189,8 @@ static int make(struct kith *k, bool queue, int (*rest)(struct bus_link *b, bool
         status = rest(&b, ranked);
     if (status == KITH_DONE)
         status = bus_show_stream(&b, kith_word(k, 0), queue);
+    if (status == KITH_DONE)
+        bus_warn_of_version(&b);
     json_decref(subjects);
     bus_close(&b);
     return status;

@@ -13,6 +13,7 @@
 #include "cmd/bus_later.h"
 #include "cmd/kith_ask.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -28,7 +29,8 @@
 #define TEXT_MAX    300
 /* What may be on its way at once: a server drops a client that is 64 MB behind, and sends a message in base64. */
 #define BYTES_MAX (32u << 20)
-#define LOOK_US   KITH_SEC /* whether an answer is overdue */
+#define LOOK_US   KITH_SEC       /* whether an answer is overdue */
+#define END_US    (3 * KITH_SEC) /* for what is on its way when it is told to end */
 #define KINDS     64
 #define KIND_US   (10 * KITH_SEC) /* for which is remembered what a stream is */
 
@@ -69,6 +71,8 @@ struct mover {
     kith_time
         heard_us[BUS_LINKS]; /* when it last got on: ASKS for dead letters, DELAYS for the others */
 };
+
+static volatile sig_atomic_t ends;
 
 static void post(struct mover *t, struct letter *l, enum step step, struct nats_message m)
 {
@@ -185,25 +189,16 @@ static void take_message(struct mover *t, struct letter *l, const struct nats_fr
 
 /* ---- where it was ---- */
 
-/* It is acknowledged as if by a worker, by which its consumer forgets it, too. Servers from 2.10 on have forgotten it
- * already, and want to be asked. */
+/* It is acknowledged as if by a worker. Deleted by its number it would stay in its consumer's store as taken. The next
+ * leader (nats-server 2.10) would then mend that store from its memory, and so forget letters that are not moved yet. */
 static void remove_it(struct mover *t, struct letter *l)
 {
-    unsigned long long seq = l->seq, last = INT64_MAX;
+    const char *to = arena_printf(&t->mem, "$JS.ACK.%s.%s.%llu.%llu.%lld.0.0", l->stream,
+                                  l->consumer, (unsigned long long)l->tries,
+                                  (unsigned long long)l->seq, (long long)INT64_MAX);
 
-    if (nats_server(t->links[ASKS])->version < 2010)
-        post(t, l, REMOVES,
-             (struct nats_message){.subject = bytes_str(arena_printf(
-                                       &t->mem, "$JS.ACK.%s.%s.%llu.%llu.%llu.0.0", l->stream,
-                                       l->consumer, (unsigned long long)l->tries, seq, last)),
-                                   .payload = bytes_str("+ACK")});
-    else
-        post(t, l, REMOVES,
-             (struct nats_message){
-                 .subject =
-                     bytes_str(arena_printf(&t->mem, "$JS.API.STREAM.MSG.DELETE.%s", l->stream)),
-                 .payload =
-                     bytes_str(arena_printf(&t->mem, "{\"seq\":%llu,\"no_erase\":true}", seq))});
+    post(t, l, REMOVES,
+         (struct nats_message){.subject = bytes_str(to), .payload = bytes_str("+ACK")});
 }
 
 /* Of a queue a message goes once it is dead; of a stream others may still read it. */
@@ -221,12 +216,6 @@ static void remove_original(struct mover *t, struct letter *l)
         remove_it(t, l);
 }
 
-/* A server of 2.9 that has restarted may number messages otherwise than its leader does. */
-static bool numbers_agree(const struct nats_server *s)
-{
-    return !s->clustered || s->version >= 2010;
-}
-
 static void take_kind(struct mover *t, struct letter *l, json_t *info)
 {
     if (!info) {
@@ -237,7 +226,7 @@ static void take_kind(struct mover *t, struct letter *l, json_t *info)
 
     kind->queue = bus_is_queue(info);
     kind->direct = json_is_true(json_object_get(json_object_get(info, "config"), "allow_direct")) &&
-                   numbers_agree(nats_server(t->links[ASKS]));
+                   nats_copies_agree(nats_server(t->links[ASKS]));
     kind->until_us = ask_now() + KIND_US;
     memcpy(kind->stream, l->stream, sizeof(kind->stream));
     remove_original(t, l);
@@ -253,24 +242,23 @@ static void take_answer(struct mover *t, struct letter *l, const struct nats_fra
         take_message(t, l, f);
         return;
     }
-    if (l->step == REMOVES && !f->payload.len && !nats_frame_status(f)) {
-        finish(t, l); /* its consumer's word */
+    if (l->step == REMOVES) { /* its consumer answers with nothing */
+        if (nats_frame_status(f))
+            let_go(t, l);
+        else
+            finish(t, l);
         return;
     }
     json_t *says = bus_accept(f->payload, &refusal);
 
     if (l->step == LOOKS) {
         take_kind(t, l, says);
-    } else if (l->step == COPIES) {
+    } else { /* COPIES */
         t->bytes -= l->bytes;
         if (says)
             remove_original(t, l);
         else
             let_go(t, l);
-    } else if (says || refusal.code != BUS_UNAVAILABLE) { /* REMOVES; gone already is as good */
-        finish(t, l);
-    } else {
-        let_go(t, l);
     }
     json_decref(says);
 }
@@ -343,10 +331,11 @@ bool bus_pull_counts(struct bus_pull *p)
 
 static void ask_more(struct mover *t)
 {
-    if (!bus_pull_is_out(&t->pull) && LETTERS - t->n >= PULL)
+    if (!ends && !bus_pull_is_out(&t->pull) && LETTERS - t->n >= PULL)
         bus_pull_ask(&t->pull, t->links[ASKS], BUS_ADVISORIES, PULL, ++t->rounds * LETTERS);
     get_more(t);
-    later_ask(&t->later);
+    if (!ends)
+        later_ask(&t->later);
     arena_reset(&t->mem);
 }
 
@@ -417,6 +406,25 @@ static bool is_stuck(const struct mover *t)
            (t->heard_us[ASKS] < since_us - BUS_PULL_S * KITH_SEC);
 }
 
+static void note_end(int number)
+{
+    (void)number;
+    ends = true;
+}
+
+/* What is half done would be done again by the next one, who may find the ids forgotten: after a long stop, or once the
+ * bus has grown. */
+static void end(struct mover *t, bool well)
+{
+    kith_time until_us = ask_now() + END_US;
+
+    while (well && (t->n || t->later.n) && ask_now() < until_us)
+        well = turn(t, until_us) != NATS_LOST;
+    for (size_t i = 0; well && i < BUS_LINKS; i++)
+        (void)nats_flush(t->links[i], until_us);
+    raise(SIGTERM);
+}
+
 bool bus_move(struct nats *const *links, kith_time until_us)
 {
     static struct mover t; /* too large for the stack */
@@ -426,10 +434,14 @@ bool bus_move(struct nats *const *links, kith_time until_us)
         t.heard_us[i] = t.links ? t.heard_us[i] + (ask_now() - t.left_us) : ask_now();
     t.links = links;
     t.later.link = links[DELAYS];
-    while (well && ask_now() < until_us) {
+    signal(SIGTERM, note_end);
+    while (well && !ends && ask_now() < until_us) {
         ask_more(&t);
         well = turn(&t, kith_time_min(ask_now() + LOOK_US, until_us)) != NATS_LOST && !is_stuck(&t);
     }
+    signal(SIGTERM, SIG_DFL);
+    if (ends)
+        end(&t, well);
     arena_deinit(&t.mem);
     t.mem = (struct arena){0};
     t.left_us = ask_now();

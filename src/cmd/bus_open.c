@@ -8,9 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REQUEST_MS 15000 /* a new leader takes 4 to 9 s */
-#define LAST_US    (3 * KITH_SEC)
-#define FILE_MAX   65536u
+#define REQUEST_MS    15000 /* a new leader takes 4 to 9 s */
+#define LAST_US       (3 * KITH_SEC)
+#define SOUND_VERSION 2012 /* docs/message-bus.md says what older servers lose */
+#define FILE_MAX      65536u
 
 static int read_part(struct bytes *ret, const char *folder, const char *name, struct arena *mem)
 {
@@ -213,6 +214,18 @@ void bus_renew(struct bus_link *b)
 int bus_replicas(const struct bus_link *b)
 {
     return nats_server(b->nats)->clustered ? 3 : 1;
+}
+
+void bus_warn_of_version(const struct bus_link *b)
+{
+    const struct nats_server *s = b->nats ? nats_server(b->nats) : NULL;
+
+    if (s && s->clustered && s->version < SOUND_VERSION)
+        kith_tell(
+            "kith: warning: three servers of nats-server %u.%u can lose acknowledged messages. "
+            "Run /usr/share/kith/get-nats-server on each host of the bus, which installs a "
+            "newer one, and then `kith restart kith-nats`",
+            s->version / 1000, s->version % 1000);
 }
 
 void bus_close(struct bus_link *b)

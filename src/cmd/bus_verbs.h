@@ -19,6 +19,8 @@
 #define BUS_WORKERS "workers"
 #define BUS_DEAD    "DEAD" /* the stream of dead letters: dead.STREAM.CONSUMER.SUBJECT */
 
+#define BUS_DEAD_ADVISORY "$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES." /* STREAM.CONSUMER follow */
+
 #define BUS_TOPICS "kith-topics" /* the service that joins topics with subjects */
 #define BUS_LATER  "KITH-LATER"  /* the stream of messages that come later: later.SUBJECT */
 
@@ -160,6 +162,8 @@ struct traceparent bus_trace_read(const struct nats_frame *f);
 int bus_announce(struct bus_link *b, enum bus_change_kind kind);
 /* 3 where there are three servers. */
 int bus_replicas(const struct bus_link *b);
+/* Says so where the servers are of a version that is known to lose messages. */
+void bus_warn_of_version(const struct bus_link *b);
 
 /* Calls of functions. Requests say how long the caller waits, in ms, unless it is the usual time; who answers is in a
  * queue group, and says now and then that it works on it still, to BUS_ALIVE and the subject of the answer. */
@@ -205,7 +209,8 @@ int bus_rule_do(struct kith *k);    /* what the service kith-do runs */
 int bus_rule_serve(struct kith *k); /* what the service kith-rules runs */
 
 /* What the service does, by so many connections, until the time is over; it goes on where it was with the next call.
- * False: a connection is lost or silent; what was on its way is forgotten, and the next call may bring others. */
+ * False: a connection is lost or silent; what was on its way is forgotten, and the next call may bring others.
+ * SIGTERM ends the program once what is on its way is done. */
 #define BUS_LINKS 3
 bool bus_move(struct nats *const *links, kith_time until_us);
 

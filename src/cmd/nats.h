@@ -37,6 +37,12 @@ struct nats_server {
 };
 const struct nats_server *nats_server(const struct nats *n);
 
+/* After a restart or a cut a server of 2.9 may number messages otherwise than the others do. */
+static inline bool nats_copies_agree(const struct nats_server *s)
+{
+    return !s->clustered || s->version >= 2010;
+}
+
 struct nats_message { /* headers: lines of "Name: value\r\n", or empty */
     struct bytes subject, reply, headers, payload;
     bool call; /* for nats_post(): the subject is a function, see nats_inbox.h */

@@ -4,6 +4,7 @@
 Neither closes a connection, so nobody is told. Each host is a network namespace, and this program is on a fourth one.
 Names of steps as arguments run these alone.
 """
+import base64
 import contextlib
 import json
 import os
@@ -17,13 +18,14 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from bridged import Side, free_path  # noqa: E402
 from bus_under_force import GAP_S, begin, connect, instances, kith, nothing_is_lost, whole_again, written  # noqa: E402
-from cluster import finish, on, story, wait  # noqa: E402
+from cluster import expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from hosts import Namespaces  # noqa: E402
-from nats import Refused  # noqa: E402
+from nats import Refused, is_acknowledgement  # noqa: E402
 
 NET = "10.87.27"
 PATIENT_S = 60
+CUTS, CUT_S = 5, 12
 IN_A_ROW = 20  # of which a third would go to a server that is still counted on
 ONCE = """
 service: once
@@ -35,8 +37,9 @@ PASS = "rule: pass\nfrom: ask\nto: passed\n"
 
 
 def routes(server):
+    """To how many others it has any: version 2.10 has several to each."""
     with urllib.request.urlopen("http://%s:%d/routez" % (server["addr"], server["ports"]["http"]), timeout=5) as answer:
-        return json.load(answer)["num_routes"]
+        return len({route["remote_id"] for route in json.load(answer)["routes"]})
 
 
 def calls_are_answered(cluster, peer):
@@ -120,8 +123,66 @@ def hosts_fall_silent(cluster):
                  lambda i: cluster.hosts.heal(numbers[i["addr"]]))
 
 
+def copies(cluster, stream):
+    """{server: its messages}. Only a leader tells what it has, so each leads in turn."""
+    found = {}
+
+    def one_more():
+        with contextlib.suppress(OSError), connect(cluster, 10) as nats:
+            info = nats.stream("STREAM.INFO." + stream)
+            kept = [nats.stream("STREAM.MSG.GET." + stream, seq=n)["message"] for n in range(1, info["state"]["last_seq"] + 1)]
+            if nats.stream("STREAM.INFO." + stream)["cluster"]["leader"] == info["cluster"]["leader"]:
+                found[info["cluster"]["leader"]] = [base64.b64decode(m["data"]) for m in kept]
+            nats.stream("STREAM.LEADER.STEPDOWN." + stream)
+        return len(found) == 3
+
+    wait("each server has led " + stream, one_more, 120, 1)
+    return found
+
+
+def keep_sending(cluster, peer, subject, until):
+    """By this host's server alone, whatever becomes of it; what was acknowledged."""
+    acknowledged = []
+    while time.monotonic() < until:
+        with contextlib.suppress(OSError, Refused), connect(cluster, 1, [peer]) as nats:
+            while time.monotonic() < until:
+                word = os.urandom(6).hex().encode()
+                if is_acknowledgement(nats.request(subject, word).payload):
+                    acknowledged.append(word)
+                time.sleep(0.1)
+    return acknowledged
+
+
+def cut_its_leader_off(cluster, stream):
+    kith(cluster, "stream", "new", stream)
+    leader = json.loads(kith(cluster, "-o", "json", "stream", stream))["leader"]
+    addr = next(i["addr"] for i in instances(cluster, "kith-nats") if leader == "kith-nats-%s" % i["slot"])
+    number = next(peer.number for peer in cluster.peers if peer.addr == addr)
+    until = time.monotonic() + CUT_S + 10
+    with ThreadPoolExecutor(3) as pool:
+        senders = [pool.submit(keep_sending, cluster, peer, stream, until) for peer in cluster.peers]
+        time.sleep(3)
+        cluster.hosts.silence(number)
+        time.sleep(CUT_S)
+        cluster.hosts.heal(number)
+    return {word for sender in senders for word in sender.result()}
+
+
+def leaders_are_cut_off(cluster):
+    """The server that leads a stream is cut off and comes back, again and again: all three have all messages, in one order."""
+    for n in range(CUTS):
+        is_whole(cluster)
+        acknowledged = cut_its_leader_off(cluster, "CUT%d" % n)
+        is_whole(cluster)
+        found = copies(cluster, "CUT%d" % n)
+        expect("what they lack", {server: acknowledged - set(kept) for server, kept in found.items()}, dict.fromkeys(found, set()))
+        expect("different copies", len({tuple(kept) for kept in found.values()}), 1)
+        print("%d messages in three copies" % len(acknowledged), flush=True)
+    nothing_is_lost(cluster)
+
+
 def main():
-    named = {step.__name__: step for step in (servers_hang, hosts_fall_silent)}
+    named = {step.__name__: step for step in (servers_hang, hosts_fall_silent, leaders_are_cut_off)}
     if not set(sys.argv[1:]) <= set(named):
         sys.exit("the steps are: " + " ".join(named))
     with Namespaces(4, net=NET) as hosts, free_path(hosts, 4), Side(hosts, "eu", [1, 2, 3], "") as cluster:

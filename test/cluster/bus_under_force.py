@@ -11,6 +11,7 @@ import glob
 import json
 import os
 import random
+import shutil
 import signal
 import subprocess
 import sys
@@ -20,7 +21,7 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
-from nats import Nats, Refused, with_program  # noqa: E402
+from nats import Nats, Refused, is_acknowledgement, server_program, with_program  # noqa: E402
 
 NET = "127.2.72"
 KILLS = int(os.environ.get("KITH_KILLS", "30"))
@@ -143,9 +144,12 @@ class Publisher(Client):
         self.subject = subject
         self.patience_s = patience_s
         self.acknowledged = []  # when each was
+        self.rests = False
         super().__init__(cluster)
 
     def step(self, nats):
+        if self.rests:
+            return
         number = len(self.acknowledged)
         reply = "%s.%d" % (nats.inbox, number)
         until = time.monotonic() + AGAIN_S
@@ -153,7 +157,7 @@ class Publisher(Client):
         while time.monotonic() < until:
             nats.publish_once(self.subject, b"%d" % number, reply, str(number))
             with contextlib.suppress(TimeoutError):
-                while (answer := nats.next()).subject != reply or not answer.payload or "error" in json.loads(answer.payload):
+                while (answer := nats.next()).subject != reply or not is_acknowledgement(answer.payload):
                     pass
                 self.acknowledged.append(time.monotonic())
                 return
@@ -177,11 +181,31 @@ class Publisher(Client):
 
 
 class Idler(Client):
-    """A worker that takes messages and never does them."""
+    """A worker that takes messages and never does them: it hands every other one back, and drops the rest."""
 
     def step(self, nats):
         nats.publish("$JS.API.CONSUMER.MSG.NEXT.rotten.workers", b'{"batch": 100, "no_wait": true}', nats.inbox + ".work")
         nats.flush()
+        for message in nats.got:
+            if message.reply and int(message.payload) % 2:
+                nats.publish(message.reply, b"-NAK")
+        nats.got.clear()
+
+
+class Worker(Client):
+    """One that does its work."""
+
+    def __init__(self, cluster):
+        self.seen = set()
+        super().__init__(cluster)
+
+    def step(self, nats):
+        nats.publish("$JS.API.CONSUMER.MSG.NEXT.work.workers", b'{"batch": 100, "no_wait": true}', nats.inbox + ".work")
+        nats.flush()
+        for message in nats.got:
+            if message.reply:
+                self.seen.add(int(message.payload))
+                nats.publish(message.reply, b"+ACK")
         nats.got.clear()
 
 
@@ -234,14 +258,19 @@ def has_each_once(cluster, stream, count):
 
 
 def nothing_is_lost(cluster):
-    sent, rotten = len(cluster.load.acknowledged), len(cluster.rotten.acknowledged)
+    sent, rotten, work = (len(publisher.acknowledged) for publisher in (cluster.load, cluster.rotten, cluster.work))
     wait("all that was acknowledged, once", lambda: has_each_once(cluster, "LOAD", sent), 30, 2)
+    cluster.rotten.rests = True  # one of which nobody has heard is found only when no message is out
     try:
         wait("every dead letter, once", lambda: has_each_once(cluster, "DEAD", rotten), 120, 2)
     except Failed as e:  # whether they are lost, or only not moved
         raise Failed("%s; their queue has %s, and its copies have %s messages"
                      % (e, numbers(cluster, "rotten", rotten)[:20], copies_of(cluster, "rotten"))) from e
-    print("%d messages and %d dead letters, each once" % (sent, rotten), flush=True)
+    finally:
+        cluster.rotten.rests = False
+    wait("all work is done", lambda: set(range(work)) <= cluster.worker.seen, 60, 1)
+    expect("dead letters of work that was done", json.loads(kith(cluster, "-o", "json", "queue", "work"))["dead"], 0)
+    print("%d messages and %d dead letters, each once; %d pieces of work" % (sent, rotten, work), flush=True)
 
 
 def begin(cluster, hosts, *flags):
@@ -252,9 +281,11 @@ def begin(cluster, hosts, *flags):
     kith(cluster, "messages", cluster.folder)
     kith(cluster, "stream", "new", "LOAD", "load")
     kith(cluster, "queue", "new", "rotten", "--deadline", "1s", "--tries", "1")
+    kith(cluster, "queue", "new", "work", "--deadline", "5s", "--tries", "100")
     cluster.load = Publisher(cluster, "load", EVERY_S)  # its pauses are measured, and are to be those of the bus
     cluster.rotten = Publisher(cluster, "rotten", AGAIN_S)  # queues of 2.9.10 bear few repetitions: docs/message-bus.md
-    cluster.idler = Idler(cluster)
+    cluster.work = Publisher(cluster, "work", AGAIN_S)
+    cluster.idler, cluster.worker = Idler(cluster), Worker(cluster)
 
 
 def one_becomes_three(cluster):
@@ -293,6 +324,15 @@ def servers_are_restarted(cluster):
             wait("a new one", lambda: {i["pid"] for i in instances(cluster, "kith-nats")} - before, 90, 0.2)
             whole_again(cluster)
     nothing_is_lost(cluster)
+
+
+def servers_are_upgraded(cluster):
+    """The program $KITH_NATS_AFTER takes the place of the one that runs, on one host after the other."""
+    program = server_program(cluster.folder)
+    os.replace(shutil.copy(os.environ["KITH_NATS_AFTER"], program + ".new"), program)
+    servers_are_restarted(cluster)
+    made = cluster.kith("queue", "new", "later-on", addr=cluster.running()[0].socket, check=False)
+    expect("a new queue, without a warning", (made.returncode, made.stderr), (0, ""))
 
 
 def processes_are_killed(cluster):
@@ -527,7 +567,7 @@ STEPS = (one_becomes_three, daemons_are_upgraded, servers_are_restarted, process
 
 
 def main():
-    named = {step.__name__: step for step in STEPS}
+    named = {step.__name__: step for step in (*STEPS, servers_are_upgraded)}
     if not set(sys.argv[1:]) <= set(named):
         sys.exit("the steps are: " + " ".join(named))
     steps = [named[name] for name in sys.argv[1:]] or STEPS

@@ -254,7 +254,10 @@ def people_use_a_queue(cluster):
 def some_come_first_and_some_later(cluster):
     """A queue with priorities, where the low ones still get their share; and what is sent with --after comes then."""
     peer = cluster.peers[0]
-    peer.kith("queue", "new", "jobs", "--priorities")
+    made = peer.kith("queue", "new", "jobs", "--priorities", check=False)
+    servers, seed, authority = bus(cluster)
+    with Nats(servers[0], seed, authority) as nats:
+        expect("a warning of old servers", (made.returncode, "get-nats-server" in made.stderr), (0, nats.version < (2, 12)))
     began = time.monotonic()
     peer.kith("send", "jobs", "late", "--priority", "high", "--after", "3s", timeout=60)
     for text in ("low", "high") * 5:

@@ -48,7 +48,7 @@
     "  done\n"                                                                                     \
     "}\n"                                                                                          \
     "\n"                                                                                           \
-    "# A single server repeats what it said of dead letters after a power cut.\n"                  \
+    "# What a power cut takes of this is found again, and syncs would slow dead letters down.\n"   \
     "spare_advisories() {\n"                                                                       \
     "  s=$store/jetstream/APP/streams/" BUS_ADVISORIES "\n"                                        \
     "  [ -d \"$s\" ] || { mkdir -p \"$s\" && chattr -SD \"$s\"; } 2>/dev/null || true\n"           \
