@@ -202,6 +202,7 @@ int bus_watch(struct kith *k)
     signal(SIGPIPE, SIG_DFL);
     execvp(argv[0], argv);
     if (errno == ENOENT && strcmp(argv[0], "nats-server") == 0)
-        return kith_failed("cannot run nats-server: install the package of that name on this host");
+        return kith_failed(
+            "cannot run nats-server: /usr/share/kith/get-nats-server installs it on this host");
     return kith_failed("cannot run %s: %s", argv[0], strerror(errno));
 }

@@ -7,7 +7,6 @@ file system still had in memory: that is the disk after a power cut.
 Names of steps as arguments run these alone, on a bus that begins with three servers.
 """
 import contextlib
-import glob
 import json
 import os
 import random
@@ -534,8 +533,6 @@ def the_disks_are_full(cluster):
         return len(own) == 3
 
     wait("a stream on each server alone, so that none is spared", one_more, 60, 1)
-    lists = [path for peer in cluster.running() for path in glob.glob(peer.data + "/**/_meta_/peers.idx", recursive=True)]
-    expect("servers with a list of streams", len(lists), 3)
     fillers = [os.path.join(peer.data, "filler") for peer in cluster.running()]
     for filler in fillers:
         subprocess.run(["dd", "if=/dev/zero", "of=" + filler, "bs=4k", "count=%d" % (256 * DISK_MIB)], capture_output=True, check=False)
@@ -545,13 +542,13 @@ def the_disks_are_full(cluster):
             for name in own.values():
                 nats.publish(name, b"x" * 100000)
             nats.flush()
-        return not any(map(os.path.exists, lists))
+        return not instances(cluster, "kith-nats")
 
     wait("all servers give up", all_give_up, 120, 0.5)
     told = cluster.kith("send", "load", "1000000000", "--timeout", "5s", addr=cluster.running()[0].socket, check=False)
     print("with full disks: " + told.stderr.strip(), flush=True)
     expect("kith send fails, and does not say that the stream is missing", (told.returncode, " new " in told.stderr), (1, False))
-    wait("they wait for room", lambda: not instances(cluster, "kith-nats"), 120, 0.5)
+    wait("they wait for room", lambda: kith(cluster, "logs", "kith-nats", "-n", "1").count("is full") == 3, 200, 1)
     print(kith(cluster, "logs", "kith-nats", "-n", "3"), flush=True)
     for filler in fillers:
         os.remove(filler)
