@@ -30,6 +30,7 @@ SANITIZED_SEEDS, SEEDS = 6, 40  # of scripts/sweep: the first 6 with sanitizers,
 JOB_SEEDS = 20
 LEASE_SEEDS = 30
 CLUSTERS = 3  # of real processes at once: they mostly wait, each on addresses of its own
+FIRST = {"test_voters.py"}  # waits for over a minute: by its name it would be the last, with the processors idle
 TALLY = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$")
 CMOCKA = re.compile(r"^\[  (PASSED|FAILED|SKIPPED) +\] (\d+) test", re.M)
 
@@ -140,6 +141,7 @@ def test_programs(folder, build, at_once=1):
 
     total = Tally()
     paths = [p for p in sorted(glob.glob(os.path.join(ROOT, folder, "test_*"))) if os.path.isfile(p)]
+    paths.sort(key=lambda path: os.path.basename(path) not in FIRST)
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         for tally in pool.map(one, paths):
             total.add(tally)

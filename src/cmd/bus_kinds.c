@@ -6,7 +6,7 @@
 bool bus_is_own(const char *stream)
 {
     return strcmp(stream, BUS_DEAD) == 0 || strncmp(stream, "KITH-", 5) == 0 ||
-           strncmp(stream, "KV_KITH-", 8) == 0;
+           strncmp(stream, "KV_KITH-", 8) == 0 || strncmp(stream, "$MQTT_", 6) == 0;
 }
 
 bool bus_is_queue(const json_t *info)

@@ -39,9 +39,12 @@ static int code_of(const json_t *error)
 {
     int code = (int)json_integer_value(json_object_get(error, "code"));
     json_int_t which = json_integer_value(json_object_get(error, "err_code"));
+    const char *text = json_string_value(json_object_get(error, "description"));
 
     if (which ==
         STORE_FULL) /* with the code of servers that have no leader yet, or read their accounts */
+        return REFUSED;
+    if (which == NO_PEERS && text && strstr(text, BUS_NO_ROOM))
         return REFUSED;
     return which == NO_PEERS || which == ID_IN_PROCESS || code == TOO_MANY ? BUS_UNAVAILABLE : code;
 }

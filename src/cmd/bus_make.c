@@ -140,6 +140,10 @@ static int create_new(struct bus_link *b, json_t *config)
     json_decref(made);
     if (made || !refusal.code)
         return made ? KITH_DONE : KITH_FAILED;
+    if (strstr(refusal.text, BUS_NO_ROOM) && args_has(&b->k->args, FLAG_SIZE))
+        return kith_failed(
+            "--size %s does not fit: each queue and stream reserves its --size of the servers' store, which has 10 GiB unless the file of kith-nats says otherwise",
+            b->k->args.text[FLAG_SIZE]);
     if (strstr(refusal.text, "overlap") && check_free(b, json_object_get(config, "subjects")))
         return KITH_FAILED;
     return kith_failed("%s: %s", kith_word(b->k, 0), refusal.text);
@@ -238,9 +242,11 @@ static int add_workers(struct bus_link *b, bool ranked)
 
     if (!waits)
         return KITH_USAGE;
-    if (json_array_size(waits) > 1 && json_array_size(waits) >= (size_t)tries)
+    if (json_array_size(waits) > 1 && tries <= 2)
+        kith_tell("warning: --backoff is used from three tries on");
+    else if (json_array_size(waits) > 1 && json_array_size(waits) >= (size_t)tries)
         kith_tell("warning: with %lld tries only the first %lld times of --backoff are used",
-                  (long long)tries, (long long)(tries > 2 ? tries - 2 : 0));
+                  (long long)tries, (long long)tries - 2);
     while (json_array_size(waits) > 1 &&
            json_array_size(waits) >= (size_t)tries) /* servers want fewer */
         json_array_remove(waits, json_array_size(waits) - 1);

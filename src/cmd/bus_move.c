@@ -190,7 +190,7 @@ static void take_message(struct mover *t, struct letter *l, const struct nats_fr
 /* ---- where it was ---- */
 
 /* It is acknowledged as if by a worker. Deleted by its number it would stay in its consumer's store as taken. The next
- * leader (nats-server 2.10) would then mend that store from its memory, and so forget letters that are not moved yet. */
+ * leader (nats-server 2.10) would then mend that store from its memory, and forget letters not yet moved. */
 static void remove_it(struct mover *t, struct letter *l)
 {
     const char *to = arena_printf(&t->mem, "$JS.ACK.%s.%s.%llu.%llu.%lld.0.0", l->stream,

@@ -137,7 +137,8 @@ static int send_lines(struct bus_link *b, const struct address *to)
             status = store_lines(b, to, &text, /* ended= */ got == 0, &kept);
     }
     if (status)
-        kith_tell("the first %" PRIu64 " lines were taken; some of the next %d may have been, too",
+        kith_tell("the first %" PRIu64
+                  " lines were taken; up to %d of those after them may have been, too",
                   kept, BUS_TOGETHER - 1);
     buf_deinit(&text);
     return status;

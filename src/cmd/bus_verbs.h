@@ -80,6 +80,7 @@ int bus_do(struct bus_link *b, const char *what, const char *name, json_t *body)
 
 /* An answer of JetStream, taken apart. NULL: *ret says why it is none; with BUS_UNAVAILABLE one may ask again. */
 #define BUS_UNAVAILABLE 503
+#define BUS_NO_ROOM     "insufficient storage" /* in the refusal of a stream that is to be too large */
 json_t *bus_accept(struct bytes text, struct bus_refusal *ret);
 
 /* What JetStream says of each stream, as an array. NULL: what went wrong has been said. */

@@ -533,6 +533,7 @@ def the_disks_are_full(cluster):
         return len(own) == 3
 
     wait("a stream on each server alone, so that none is spared", one_more, 60, 1)
+    pids = [i["pid"] for i in instances(cluster, "kith-nats")]
     fillers = [os.path.join(peer.data, "filler") for peer in cluster.running()]
     for filler in fillers:
         subprocess.run(["dd", "if=/dev/zero", "of=" + filler, "bs=4k", "count=%d" % (256 * DISK_MIB)], capture_output=True, check=False)
@@ -548,8 +549,8 @@ def the_disks_are_full(cluster):
     told = cluster.kith("send", "load", "1000000000", "--timeout", "5s", addr=cluster.running()[0].socket, check=False)
     print("with full disks: " + told.stderr.strip(), flush=True)
     expect("kith send fails, and does not say that the stream is missing", (told.returncode, " new " in told.stderr), (1, False))
-    wait("they wait for room", lambda: kith(cluster, "logs", "kith-nats", "-n", "1").count("is full") == 3, 200, 1)
-    print(kith(cluster, "logs", "kith-nats", "-n", "3"), flush=True)
+    wait("they are ended, and wait for room", lambda: not any(os.path.exists("/proc/%d" % pid) for pid in pids), 200, 1)
+    print(kith(cluster, "why", "kith-nats"), flush=True)
     for filler in fillers:
         os.remove(filler)
     began = time.monotonic()

@@ -254,6 +254,8 @@ def people_use_a_queue(cluster):
 def some_come_first_and_some_later(cluster):
     """A queue with priorities, where the low ones still get their share; and what is sent with --after comes then."""
     peer = cluster.peers[0]
+    huge = peer.kith("queue", "new", "huge", "--size", "20GiB", check=False)
+    expect("more than the store has: " + huge.stderr, (huge.returncode, "does not fit" in huge.stderr), (1, True))
     made = peer.kith("queue", "new", "jobs", "--priorities", check=False)
     servers, seed, authority = bus(cluster)
     with Nats(servers[0], seed, authority) as nats:

@@ -7,7 +7,7 @@
  *   sh store.sh prepare FOLDER   before the server starts; fails while the disk is full
  *   sh store.sh keep FOLDER      its liveness check; fails once the server has given up its store
  *
- * A server of 2.9 in a group that cannot write deletes its copy of the group's catalogue (the Raft log of which streams and
+ * A server of 2.9 that cannot write deletes its copy of its group's catalogue (the Raft log of which streams and
  * consumers there are), and counts on getting it back from the others. When all disks fill up together nobody has it
  * any more: the messages are still there, but no server finds them. So the catalogue's files have second names outside
  * of its folder, and get their first ones back before the next start.
