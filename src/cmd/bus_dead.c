@@ -8,7 +8,9 @@
 #include <string.h>
 
 #define DEADLINE_NS INT64_C(30000000000) /* after which comes again what was not acknowledged */
-#define AT_ONCE_US  (30 * KITH_SEC)      /* work that fails sooner has not come to run */
+/* A move that a full disk interrupts is done again after more than the two minutes for which ids are usually known. */
+#define DEAD_IDS_NS INT64_C(600000000000)
+#define AT_ONCE_US  (30 * KITH_SEC) /* work that fails sooner has not come to run */
 #define AT_ONCE_MAX 10
 
 /* ---- what it needs ---- */
@@ -28,6 +30,8 @@ static int create(struct bus_link *b, const char *name, const char *subject, con
         json_pack("{s:s, s:[s], s:s, s:s, s:i}", "name", name, "subjects", subject, "retention",
                   retention, "storage", "file", "num_replicas", bus_replicas(b));
 
+    if (strcmp(name, BUS_DEAD) == 0)
+        json_object_set_new(config, "duplicate_window", json_integer(DEAD_IDS_NS));
     return bus_do(b, "STREAM.CREATE", name, config);
 }
 
