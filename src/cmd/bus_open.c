@@ -224,7 +224,7 @@ void bus_warn_of_version(const struct bus_link *b)
         kith_tell(
             "kith: warning: three servers of nats-server %u.%u can lose acknowledged messages. "
             "Run /usr/share/kith/get-nats-server on each host of the bus, which installs a "
-            "newer one, and then `kith restart kith-nats`",
+            "newer one, then `kith stop kith-nats --wait` and `kith start kith-nats`",
             s->version / 1000, s->version % 1000);
 }
 

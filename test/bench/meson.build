@@ -11,7 +11,7 @@ executable(
 
 executable(
     'bench-calls',
-    ['bench_calls.c', '../../src/cmd/nats.c', '../../src/cmd/nats_socket.c', '../../src/cmd/nats_frame.c'],
+    ['bench_calls.c', '../../src/cmd/nats.c', '../../src/cmd/nats_socket.c', '../../src/cmd/nats_frame.c', '../../src/cmd/nats_inbox.c'],
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,

@@ -326,10 +326,17 @@ def servers_are_restarted(cluster):
 
 
 def servers_are_upgraded(cluster):
-    """The program $KITH_NATS_AFTER takes the place of the one that runs, on one host after the other."""
+    """The program $KITH_NATS_AFTER takes the place of the one that runs, on all hosts at once."""
     program = server_program(cluster.folder)
     os.replace(shutil.copy(os.environ["KITH_NATS_AFTER"], program + ".new"), program)
-    servers_are_restarted(cluster)
+    with cluster.load.watched("another version"):
+        kith(cluster, "stop", "kith-nats", "--wait")
+        kith(cluster, "start", "kith-nats")
+        whole_again(cluster)
+    nothing_is_lost(cluster)
+    cluster.load.rests = True
+    wait("three equal copies", lambda: len(set(copies_of(cluster, "LOAD"))) == 1, 30, 0.5)
+    cluster.load.rests = False
     made = cluster.kith("queue", "new", "later-on", addr=cluster.running()[0].socket, check=False)
     expect("a new queue, without a warning", (made.returncode, made.stderr), (0, ""))
 
