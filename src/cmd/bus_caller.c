@@ -108,15 +108,14 @@ bool caller_is_early(const struct caller *c, const char *function, const struct 
            caller_may_repeat(c, function);
 }
 
-/* What JetStream answers to a message that it has kept, to the blank. */
+/* What JetStream answers to a message that it has kept. Only older servers write the blank. */
 bool caller_is_receipt(const struct nats_frame *f)
 {
     char start[160], end = 0;
 
     snprintf(start, sizeof(start), BYTES_FMT, BYTES_ARG(f->payload));
     return !f->headers.len &&
-           sscanf(start, "{\"stream\":\"%*[^\"]\", \"seq\":%*[0-9]%c", &end) == 1 &&
-           strstr(start, "\", \"seq\":") && end == '}';
+           sscanf(start, "{\"stream\":\"%*[^\"]\", \"seq\":%*[0-9]%c", &end) == 1 && end == '}';
 }
 
 bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,

@@ -265,7 +265,25 @@ static int find_dead(struct bus_link *b, struct retry *t, const char *queue, siz
     return r == BUS_WRONG ? KITH_FAILED : KITH_DONE;
 }
 
-/* First they are in their queue again, then the dead lose them. */
+/* First they are in their queue again, then the dead lose them: those that were taken, also where others were not. */
+static int move_back(struct bus_link *b, struct retry *t, size_t n, uint64_t *done)
+{
+    int status = bus_store(b, t->letters, n);
+    size_t kept = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (b->kept >> i & 1)
+            t->removals[kept++] = t->removals[i];
+    }
+    *done += kept;
+    bus_renew(b);
+    int r = kept && b->nats
+                ? nats_request_all(b->nats, t->removals, kept, take_any, NULL, b->until_us)
+                : 0;
+
+    return r ? bus_failed(b, r) : status;
+}
+
 static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uint64_t *done)
 {
     uint64_t left =
@@ -277,14 +295,7 @@ static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uin
         bus_renew(b);
         status = find_dead(b, t, queue, left < BUS_TOGETHER ? left : BUS_TOGETHER, &n);
         if (status == KITH_DONE && n)
-            status = bus_store(b, t->letters, n);
-        int r = status || !n
-                    ? 0
-                    : nats_request_all(b->nats, t->removals, n, take_any, NULL, b->until_us);
-
-        if (r)
-            status = bus_failed(b, r);
-        *done += status ? 0 : n;
+            status = move_back(b, t, n, done);
         left -= n;
         arena_reset(&t->mem);
     }
@@ -326,6 +337,8 @@ int bus_queue_retry(struct kith *k)
         status = bus_announce(&b, BUS_CHANGE_KIND_QUEUE_RETRY);
     if (status == KITH_DONE)
         status = retry_all(&b, &t, name, &done);
+    if (status && done)
+        kith_tell("%llu were brought back; the others are still dead", (unsigned long long)done);
     if (status == KITH_DONE && !done)
         status = check_known(&b, name);
     arena_deinit(&t.mem);

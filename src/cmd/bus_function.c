@@ -60,8 +60,13 @@ static void end(int signal)
 
 static void answer(struct worker *w, const char *reply, struct bytes text)
 {
+    /* Any header tells a result from a stream's receipt: caller_is_receipt(). */
+    const char *mark = bytes_starts(text, bytes_str("{\"stream\"")) ? "Kith-Result: true\r\n" : "";
+
     w->answered++;
-    nats_say(w->nats, (struct nats_message){.subject = bytes_str(reply), .payload = text});
+    nats_say(w->nats, (struct nats_message){.subject = bytes_str(reply),
+                                            .headers = bytes_str(mark),
+                                            .payload = text});
 }
 
 static void refuse(struct worker *w, const char *reply, unsigned code, const char *why)

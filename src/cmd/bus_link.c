@@ -274,7 +274,7 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
 {
     struct together t = {0};
 
-    b->stored = 0;
+    b->stored = b->kept = 0;
     if (!b->nats && bus_open_again(b))
         return KITH_FAILED;
     if (n && bus_need_subject(b, letters[0].subject))
@@ -294,6 +294,7 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
         if (status == KITH_DONE && !t.kept[i])
             status = store_again(b, t.messages[i]);
         b->stored += status == KITH_DONE;
+        b->kept |= (uint64_t)(status == KITH_DONE || t.kept[i]) << i;
         buf_deinit(&t.headers[i]);
     }
     return status;

@@ -39,6 +39,7 @@ struct bus_link {
     unsigned turn; /* which of the servers is tried first */
     bool roams;    /* nothing is tied to the connection: another server may be asked at any time */
     size_t stored; /* by the last bus_store(): all letters, or those before the one that failed */
+    uint64_t kept; /* likewise, a bit for each letter that is known to be kept */
     struct bus_holder holder;
 };
 

@@ -150,6 +150,28 @@ def mistakes_are_named(cluster):
         kith("queue", "rm", queue)
 
 
+def a_retry_stops_at_a_full_queue(cluster):
+    """What it has brought back is dead no more."""
+    peer = cluster.peers[0]
+    peer.kith("queue", "new", "narrow", "--limit", "3", "--tries", "1", "--deadline", "500ms")
+    for n in range(3):
+        peer.kith("send", "narrow", "old %d" % n)
+    server = peer.kith("messages", cluster.folder, "--force").split("--server ")[1].split()[0]
+    seed, authority = (pathlib.Path(cluster.folder, name).read_text().strip() for name in ("messages.nk", "messages-ca.pem"))
+    with Nats(server, seed, authority) as nats:
+        def all_die():
+            nats.publish("$JS.API.CONSUMER.MSG.NEXT.narrow.workers", b'{"batch": 3, "no_wait": true}', nats.inbox + ".work")
+            queue = peer.ask("queue", "narrow")
+            return (queue["dead"], queue["waiting"], queue["taken"]) == (3, 0, 0)
+
+        wait("three dead letters", all_die, 60, 0.3)
+    for n in range(2):
+        peer.kith("send", "narrow", "new %d" % n)
+    says(cluster, 1, "1 were brought back", "queue", "retry", "narrow")
+    expect("still dead", peer.ask("queue", "narrow")["dead"], 2)
+    peer.kith("queue", "rm", "narrow")
+
+
 def workers_share_a_queue(cluster):
     """Of two workers one gets each message."""
     peer, jobs = cluster.peers[0], ["job %d" % n for n in range(40)]
@@ -257,8 +279,8 @@ def main():
             f.write("messages: [mqtt, websocket]\n")
         cluster.peers[0].start("--config", conf)
         return story(*on(cluster, it_runs_on_one_host, a_worker_takes_all_jobs, devices_and_browsers_speak, a_cache_is_shared,
-                         mistakes_are_named, workers_share_a_queue, others_pay_nothing, nothing_is_sent_to_what_is_being_saved,
-                         one_server_becomes_three))
+                         mistakes_are_named, a_retry_stops_at_a_full_queue, workers_share_a_queue, others_pay_nothing,
+                         nothing_is_sent_to_what_is_being_saved, one_server_becomes_three))
 
 
 if __name__ == "__main__":
