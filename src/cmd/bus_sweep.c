@@ -12,6 +12,7 @@
 #define SWEEPS_AGAIN 60
 /* Nothing is moved meanwhile, and a queue without a leader does not answer. */
 #define SWEEP_US (3 * KITH_SEC)
+#define TELL_US  (15 * KITH_SEC) /* for the advisories of a consumer */
 
 static json_t *ask_about(struct bus_link *b, const char *what, const char *name)
 {
@@ -96,7 +97,7 @@ static struct bus_letter advisory_of(const char *queue, const char *consumer, js
     return ret;
 }
 
-/* Of its messages up to `floor`, as many as the time of a sweep allows. */
+/* Of its messages up to `floor`, as many as there is time for; together, since each waits for the disk. */
 static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *consumer,
                          uint64_t floor)
 {
@@ -108,15 +109,20 @@ static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *co
     struct arena mem = {0};
     struct bus_stored m = {0};
 
-    while (more && ask_now() < b->until_us) {
-        more =
-            bus_stored_next(b, &m, queue, m.seq + 1, filter && *filter ? filter : ">", &mem) == 0 &&
-            m.seq <= floor;
-        if (more) {
-            struct bus_letter advisory = advisory_of(queue, name, tries, &m, &mem);
+    b->until_us = ask_now() + TELL_US;
+    while (more && ask_now() < b->until_us - SWEEP_US) {
+        struct bus_letter advisories[BUS_TOGETHER];
+        size_t n = 0;
 
-            more = bus_store(b, &advisory, 1) == KITH_DONE;
+        while (more && n < BUS_TOGETHER) {
+            more = bus_stored_next(b, &m, queue, m.seq + 1, filter && *filter ? filter : ">",
+                                   &mem) == 0 &&
+                   m.seq <= floor;
+            if (more)
+                advisories[n++] = advisory_of(queue, name, tries, &m, &mem);
         }
+        if (n && bus_store(b, advisories, n))
+            more = false;
         arena_reset(&mem);
     }
     arena_deinit(&mem);
