@@ -540,6 +540,9 @@ def the_disks_are_full(cluster):
         return len(own) == 3
 
     wait("a stream on each server alone, so that none is spared", one_more, 60, 1)
+    with connect(cluster, 30) as nats:  # what is on its way is sent again after more than the usual two minutes
+        for name in ("LOAD", "rotten"):
+            nats.stream("STREAM.UPDATE." + name, **{**nats.stream("STREAM.INFO." + name)["config"], "duplicate_window": 600 * 10**9})
     pids = [i["pid"] for i in instances(cluster, "kith-nats")]
     fillers = [os.path.join(peer.data, "filler") for peer in cluster.running()]
     for filler in fillers:
