@@ -12,10 +12,9 @@
 #define REFUSED    400
 #define NO_PEERS                                                                                   \
     10005 /* of JetStream's errors: servers that have just started do not know each other yet */
-#define STORE_FULL 10077 /* of JetStream's errors: "maximum messages exceeded" and the like */
-#define ID_IN_PROCESS                                                                              \
-    10158            /* likewise: a message with this id is on its way to the other servers */
-#define TOO_MANY 429 /* as of HTTP */
+#define STORE_FULL    10077 /* of JetStream's errors: "maximum messages exceeded" and the like */
+#define ID_IN_PROCESS 10158 /* likewise: this id is on its way to the other servers */
+#define TOO_MANY      429   /* as of HTTP */
 #define NO_LEADER                                                                                  \
     "the servers of the message bus cannot do it now: `kith logs kith-nats` may say why"
 
@@ -41,8 +40,8 @@ static int code_of(const json_t *error)
     json_int_t which = json_integer_value(json_object_get(error, "err_code"));
     const char *text = json_string_value(json_object_get(error, "description"));
 
-    if (which ==
-        STORE_FULL) /* with the code of servers that have no leader yet, or read their accounts */
+    /* A full stream refuses with the code of servers that have no leader yet, or read their accounts. */
+    if (which == STORE_FULL)
         return REFUSED;
     if (which == NO_PEERS && text && strstr(text, BUS_NO_ROOM))
         return REFUSED;

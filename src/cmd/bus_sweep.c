@@ -159,7 +159,7 @@ static bool is_below_any(json_int_t seq, json_t *floors)
 }
 
 /* It has forgotten messages. What is done depends on for how many sweeps it has begun with the same one. A dead one
- * holds its consumer's floor back until no message is out: then the count begins again, for now it can be told. */
+ * holds its consumer's floor back until no message is out: once the floor has passed it, the count begins again. */
 static void suspect(struct sweep *s, json_t *suspects, const char *queue, json_int_t first,
                     const json_t *consumers)
 {
