@@ -79,6 +79,7 @@ pcre2 = dependency('libpcre2-8')
 zmq = dependency('libzmq')
 czmq = dependency('libczmq')
 curl = dependency('libcurl')
+curl_header = curl.partial_dependency(compile_args: true, includes: true) # for what loads it on first use
 zstd = dependency('libzstd')
 microhttpd = dependency('libmicrohttpd')
 gnutls = dependency('gnutls')
@@ -102,15 +103,15 @@ endif
 
 # A folder's meson.build makes static_library('kith_FOLDER') and declares kith_FOLDER_dep; src/base shows how.
 folders = [
-    'base',                                # layer 1
-    'wire', 'graph', 'balance', 'history', 'calendar', # layer 2
-    'trust', 'state', 'foresight', 'rules', 'flags', # layer 3
-    'gossip', 'control', 'mesh', 'calls', 'earn', # layer 4
-    'store', 'spec', 'view', 'query',      # layer 5
-    'peer',                                # layer 6
-    'shell', 'sim', 'client', 'profiler',            # layer 7
-    'http', 'dns',                         # layer 8
-    'consul', 'native', 'web',             # layer 9
+    'base',                                                                   # layer 1
+    'wire', 'graph', 'balance', 'metrics/store', 'calendar',                  # layer 2
+    'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', # layer 3
+    'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
+    'os', 'store', 'spec', 'view', 'query',                                   # layer 5
+    'peer', 'runtime',                                                        # layer 6
+    'daemon', 'sim', 'client', 'profiler',                                    # layer 7
+    'http', 'api/dns',                                                        # layer 8
+    'api/consul', 'api/v1', 'api/ui',                                         # layer 9
 ]
 foreach folder : folders
     if fs.exists('src' / folder / 'meson.build')

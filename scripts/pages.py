@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""scripts/pages.py --out FILE.c PAGES [NAME=FILE...]: packs the dashboard's pages into C, for src/web.
+"""scripts/pages.py --out FILE.c PAGES [NAME=FILE...]: packs the dashboard's pages into C, for src/api/ui.
 
 Every file of the folder, and those that are named beside it, are compressed once, here. They are served below `files/HASH`, which is
 a hash of them all, so that browsers may keep them for good and never mix two versions; TOP are those that have to have a fixed address, and
@@ -94,7 +94,7 @@ def write(files: dict[str, bytes]) -> str:
         kind = TYPES[os.path.splitext(name)[1]]
         rows.append(f'    {{"{path}", "{kind}", file_{number}, {len(packed)}, UINT64_C({tag}), {str(not top).lower()}}},')
     return "\n".join([
-        '/* Made by scripts/pages.py. */', '#include "web/files.h"', "", *arrays,
+        '/* Made by scripts/pages.py. */', '#include "api/ui/files.h"', "", *arrays,
         "const struct web_file web_files[] = {", *rows, "};", f"const size_t web_files_n = {len(rows)};", ""])
 
 

@@ -15,17 +15,18 @@ unit_linker = get_option('b_sanitize') == 'none' ? [] : cc.get_supported_link_ar
 
 foreach folder : folders + ['cmd']
     if fs.exists('unit' / folder / 'meson.build')
+        label = folder.replace('/', '-')
         unit_modules = []
         unit_deps = []
         unit_sources = []
         unit_wraps = {}
         subdir('unit' / folder)
-        folder_dep = get_variable('kith_' + folder + '_dep', kith_base_dep)
+        folder_dep = get_variable('kith_' + folder.underscorify() + '_dep', kith_base_dep)
         # Compiled once for all of them.
         helpers = []
         if unit_sources.length() > 0
             helpers += static_library(
-                'test-' + folder,
+                'test-' + label,
                 unit_sources,
                 include_directories: [kith_inc, test_inc],
                 implicit_include_directories: false,
@@ -42,7 +43,7 @@ foreach folder : folders + ['cmd']
                 wraps += '-Wl,--wrap=' + name
             endforeach
             exe = executable(
-                'test-@0@-@1@'.format(folder, module),
+                'test-@0@-@1@'.format(label, module),
                 source,
                 link_with: helpers,
                 include_directories: [kith_inc, test_inc, include_directories('unit' / folder)],
@@ -53,9 +54,9 @@ foreach folder : folders + ['cmd']
                 build_by_default: not fuzz,
             )
             test(
-                '@0@-@1@'.format(folder, module),
+                '@0@-@1@'.format(label, module),
                 exe,
-                suite: ['unit', folder],
+                suite: ['unit', label],
                 env: test_env,
                 timeout: 120,
             )
@@ -113,7 +114,7 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_mesh_dep, kith_trust_dep, kith_base_dep],
+    dependencies: [kith_mesh_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_base_dep],
     build_by_default: not fuzz,
 )
 
@@ -124,7 +125,7 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_shell_dep, kith_store_dep, kith_base_dep],
+    dependencies: [kith_daemon_dep, kith_store_dep, kith_base_dep],
     build_by_default: not fuzz,
 )
 shared_module(

@@ -4,7 +4,7 @@ import json
 import os
 import subprocess
 
-from layers import LAYERS, PURE
+from layers import LAYERS, PURE, directory_of
 
 # Pure folders must reach so many per cent.
 DEMANDED = 90.0
@@ -14,7 +14,7 @@ def forget(root, build):
     """Removes the counts of earlier runs, and what was compiled from sources that are gone."""
     for path in glob.glob(os.path.join(build, "**/*.gcda"), recursive=True):
         os.remove(path)
-    for path in glob.glob(os.path.join(build, "src/*/*.p/*.gcno")):
+    for path in glob.glob(os.path.join(build, "src/**/*.p/*.gcno"), recursive=True):
         folder = os.path.join(root, os.path.relpath(os.path.dirname(os.path.dirname(path)), build))
         # meson writes PART/module.c as PART_module.c
         sources = {os.path.relpath(p, folder).replace("/", "_")
@@ -44,11 +44,12 @@ def table(root, build):
     good = bad = 0
     for folder in LAYERS:
         sources = sorted(os.path.relpath(p, root)
-                         for p in glob.glob(os.path.join(root, "src", folder, "**/*.c"), recursive=True))
+                         for p in glob.glob(os.path.join(root, "src", folder, "**/*.c"), recursive=True)
+                         if directory_of(os.path.relpath(p, os.path.join(root, "src"))) == folder)
         if not sources:
             continue
         rows = [(path, *counts.get(path, (0, 0))) for path in sources]
-        rows += [(p, *counts[p]) for p in sorted(counts) if p.startswith(f"src/{folder}/") and p not in sources]
+        rows += [(p, *counts[p]) for p in sorted(counts) if directory_of(p.removeprefix("src/")) == folder and p not in sources]
         unmeasured = [path for path, lines, _ in rows if lines == 0 and path.endswith(".c")]
         lines, covered = sum(r[1] for r in rows), sum(r[2] for r in rows)
         share = percent(lines, covered)

@@ -6,29 +6,50 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SKIPPED = 77
 
-# Layer of each folder under src/. An include goes only to a lower one.
+# Layer of each directory under src/. An include goes only to a lower one.
 LAYERS = {
     "base": 1,
-    "wire": 2, "graph": 2, "balance": 2, "history": 2, "calendar": 2,
-    "trust": 3, "state": 3, "foresight": 3, "rules": 3, "flags": 3,
-    "gossip": 4, "control": 4, "mesh": 4, "calls": 4, "earn": 4,
-    "store": 5, "spec": 5, "view": 5, "query": 5,
-    "peer": 6,
-    "shell": 7, "sim": 7, "client": 7, "profiler": 7,
-    "http": 8, "dns": 8,
-    "consul": 9, "native": 9, "web": 9,
+    "wire": 2, "graph": 2, "balance": 2, "metrics/store": 2, "calendar": 2,
+    "pki": 3, "auth": 3, "audit": 3, "state": 3, "metrics/forecast": 3, "bus/rules": 3, "flags": 3, "jsonschema": 3,
+    "gossip": 4, "control": 4, "mesh": 4, "bus/rpc": 4, "earn": 4,
+    "os": 5, "store": 5, "spec": 5, "view": 5, "query": 5,
+    "peer": 6, "runtime": 6,
+    "daemon": 7, "sim": 7, "client": 7, "profiler": 7,
+    "http": 8, "api/dns": 8, "runner": 8, "image": 8,
+    "api/consul": 9, "api/v1": 9, "api/ui": 9,
     "cmd": 10,
 }
 
-# Folders within a folder, lowest first: an include goes only to an earlier one. What lies beside them is above all.
+# The only includes within one layer.
+SAME_LAYER = {"auth": {"pki"}, "audit": {"pki"}, "store": {"os"}}
+
+# Directories that count as a part of another one, because each includes the other.
+PART_OF = {
+    "api/model": "http",
+    "bus/nats": "cmd", "bus/queues": "cmd", "bus/replicator": "cmd", "bus/server": "cmd",
+    "bus/rpc/daemon": "cmd", "bus/rules/daemon": "cmd",
+}
+
+# Directories within a directory, lowest first: an include goes only to an earlier one. Files next to them are above all.
 PARTS = {
     "gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
-    "control": ["catalog", "common", "audit", "secrets", "endpoints", "placement", "flags", "alerts", "host", "keys", "alerts", "bridges", "commands", "scaling", "healing", "bus", "requests", "access"],
+    "control": ["catalog", "common", "audit", "secrets", "endpoints", "placement", "flags", "alerts", "host", "kv",
+                "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.
-PURE = {"base", "wire", "rules", "flags", "trust", "graph", "balance", "history", "calendar", "mesh", "earn",
-        "state", "gossip", "control", "peer"}
+PURE = {"base", "wire", "bus/rules", "flags", "pki", "auth", "audit", "graph", "balance", "metrics/store", "calendar",
+        "mesh", "earn", "state", "gossip", "control", "peer"}
+
+
+def directory_of(path):
+    """The entry of LAYERS that a path below src/ belongs to, or its first component if there is none."""
+    parts = path.split("/")
+    for length in range(len(parts) - 1, 0, -1):
+        prefix = "/".join(parts[:length])
+        if prefix in LAYERS or prefix in PART_OF:
+            return PART_OF.get(prefix, prefix)
+    return parts[0]
 
 
 def files(root, folders, endings):

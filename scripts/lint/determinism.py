@@ -26,7 +26,7 @@ def blank(match):
 def check(root):
     problems = []
     for path in layers.files(root, ["src"], (".c", ".h")):
-        if path.split("/")[1] not in layers.PURE:
+        if layers.directory_of(path.removeprefix("src/")) not in layers.PURE:
             continue
         text = layers.read(root, path)
         for number, line in enumerate(TEXT.sub(blank, text).splitlines(), 1):

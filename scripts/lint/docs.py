@@ -25,7 +25,7 @@ LINK = re.compile(r"\]\(([^)#:]+)(?:#[^)]*)?\)")
 CODE = re.compile(r"`([^`]+)`")
 TOOL = re.compile(r"(?<![\w-])(scripts/(?:lint/)?[\w-]+(?:\.py)?|kithd|kith-sim|kith-run|kith)(?![\w-])")
 FLAG = re.compile(r"(?<![\w-])--([a-z][a-z0-9-]*)")
-LAYER = re.compile(r"^\|\s*(\d+)\s*\|\s*`?src/(\w+)`?\s*\|", re.M)
+LAYER = re.compile(r"^\|\s*(\d+)\s*\|\s*`?src/([\w/]+)`?\s*\|", re.M)
 
 
 def spans(text):
@@ -98,7 +98,7 @@ def wrong_comments(root, path, names):
     for comment in re.finditer(r"/\*.*?\*/|//[^\n]*", text, re.S):
         for named in re.finditer(r"(?<![\w/<.*-])((?:[\w-]+/)*)([\w-]+\.(?:[ch]|py|toml|md))\b", comment.group(0)):
             folder, name = named.groups()
-            foreign = folder and folder.split("/")[0] not in {*layers.LAYERS, "src", "docs", "test", "scripts", "proto"}
+            foreign = folder and folder.split("/")[0] not in {*(d.split("/")[0] for d in layers.LAYERS), "src", "docs", "test", "scripts", "proto"}
             if name not in names and not foreign and not re.search("[A-Z]{2}", name):
                 line = text.count("\n", 0, comment.start() + named.start()) + 1
                 yield f"{path}:{line}: no file is called {name}"

@@ -11,20 +11,19 @@ import layers
 # Libraries whose headers a folder may include, beyond libc. Every folder may use the ordered tree and the hash table.
 EVERYWHERE = {"uthash", "bsd"}
 LIBRARIES = {
-    "base": set(),
-    "wire": {"msgpack"}, "trust": {"sodium", "arpa"}, "graph": set(), "balance": {"stdatomic"}, "history": set(), "calendar": set(),
-    "state": {"sodium"}, "foresight": {"math"}, "rules": set(), "flags": set(), "mesh": set(), "earn": set(),
-    "gossip": {"zstd"}, "control": set(),
-    "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"}, "calls": {"jansson", "pcre2"},
-    "peer": set(),
-    "shell": {"czmq", "zmq", "curl", "hwloc"}, "sim": set(), "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
+    "wire": {"msgpack"}, "balance": {"stdatomic"},
+    "pki": {"sodium", "arpa"}, "auth": {"sodium", "arpa"}, "audit": {"sodium"}, "state": {"sodium"}, "metrics/forecast": {"math"},
+    "jsonschema": {"jansson", "pcre2"},
+    "gossip": {"zstd"}, "bus/rpc": {"jansson"},
+    "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"},
+    "daemon": {"czmq", "zmq"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
-    "dns": {"czmq", "zmq", "ldns"},
-    "consul": {"jansson"}, "native": {"jansson"}, "web": set(),
+    "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium"},
+    "api/consul": {"jansson"}, "api/v1": {"jansson"},
     "cmd": {"czmq", "zmq", "sodium", "gnutls", "lmdb", "libfyaml", "jansson", "curl", "systemd"},
 }
 # Folders that a layer below would allow, and the design does not: the machine never reads the store.
-FORBIDDEN = {"peer": {"store", "spec", "view", "query"}}
+FORBIDDEN = {"peer": {"os", "store", "spec", "view", "query"}}
 
 # All parts of a folder together: for those that speak of several.
 TOGETHER = {"control/control_internal.h": {"commands", "scaling", "healing", "bus", "requests", "access"}}
@@ -43,7 +42,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s+(["<])([^">]+)[">]')
 
 def wrong_own(folder, target, root):
     """What is wrong with `#include "target"` in src/folder, or None."""
-    other = target.split("/")[0]
+    other = layers.directory_of(target)
     if other == "kith":
         return None if folder in ("client", "cmd") else "public headers are for src/client and src/cmd"
     if other not in layers.LAYERS or "/" not in target:
@@ -52,7 +51,7 @@ def wrong_own(folder, target, root):
         target = None  # made by the build
     if target and not os.path.exists(os.path.join(root, "src", target)):
         return f"there is no src/{target}"
-    if other == folder:
+    if other == folder or other in layers.SAME_LAYER.get(folder, ()):
         return None
     if other in FORBIDDEN.get(folder, ()):
         return f"src/{folder} is pure and may not see src/{other}"
@@ -78,7 +77,7 @@ def wrong_system(folder, target):
     first = target.split("/")[0].removesuffix(".h")
     if "/" not in target and first in ISO_C:
         return None
-    if first in EVERYWHERE or first in LIBRARIES[folder]:
+    if first in EVERYWHERE or first in LIBRARIES.get(folder, ()):
         return None
     if folder not in layers.PURE and (first in SYSTEM_FOLDERS if "/" in target else first in POSIX):
         return None
@@ -90,6 +89,8 @@ def named_twice(paths):
     """Headers with the name of another: which of them is meant would be known from the folder alone."""
     first = {}
     for path in paths:
+        if path.startswith(("src/cmd/", "src/runner/")):  # private to one program
+            continue
         other = first.setdefault(os.path.basename(path), path)
         if other != path:
             yield f"{path}:1: {other} has this name: put the folder's name in front of the higher one's"
@@ -98,7 +99,7 @@ def named_twice(paths):
 def check(root):
     problems = list(named_twice(layers.files(root, ["src"], (".h",))))
     for path in layers.files(root, ["src"], (".c", ".h")):
-        folder = path.split("/")[1]
+        folder = layers.directory_of(path.removeprefix("src/"))
         if folder not in layers.LAYERS:
             problems.append(f"{path}:1: src/{folder} is in no layer of scripts/lib/layers.py")
             continue

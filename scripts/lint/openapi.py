@@ -9,7 +9,7 @@ import yaml
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers
 
-ROUTES = "src/native/native_routes.c"
+ROUTES = "src/api/v1/native_routes.c"
 DOCUMENT = "docs/openapi.yaml"
 METHODS = ("get", "put", "post", "delete")
 

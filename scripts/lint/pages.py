@@ -14,7 +14,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers  # noqa: E402
 
-PAGES = "src/web/pages"
+PAGES = "src/api/ui/pages"
 TYPES = {
     "allowJs": True, "checkJs": True, "noEmit": True, "strict": True, "noUnusedLocals": True, "target": "es2022", "module": "es2022",
     "moduleResolution": "node", "lib": ["es2022", "dom", "dom.iterable"], "types": [],

@@ -67,11 +67,11 @@ def scripts_that_the_usual_checks_complain_of(root):
 def pages_whose_types_do_not_fit(root):
     if not shutil.which("tsc") or not shutil.which("eslint"):
         return
-    plant(root, "src/web/pages/a.js", "/** @param {number} n */\nexport const f = (n) => n + 1;\n")
+    plant(root, "src/api/ui/pages/a.js", "/** @param {number} n */\nexport const f = (n) => n + 1;\n")
     assert pages.check(root) == [], pages.check(root)
-    plant(root, "src/web/pages/a.js", "/** @param {number} n */\nexport const f = (n) => n.length;\n")
-    only(pages.check(root), "src/web/pages/a.js(2", "length")
-    plant(root, "src/web/pages/a.js", "document.body.innerHTML = location.hash;\n")
+    plant(root, "src/api/ui/pages/a.js", "/** @param {number} n */\nexport const f = (n) => n.length;\n")
+    only(pages.check(root), "src/api/ui/pages/a.js(2", "length")
+    plant(root, "src/api/ui/pages/a.js", "document.body.innerHTML = location.hash;\n")
     assert any("Text stays text" in problem for problem in pages.check(root)), pages.check(root)
 
 
@@ -111,7 +111,7 @@ def include_of_a_strange_library(root):
 @case
 def include_of_a_clock_in_a_pure_folder(root):
     plant(root, "src/gossip/a.c", "#include <time.h>\n")
-    plant(root, "src/shell/a.c", "#include <time.h>\n#include <sys/socket.h>\n")
+    plant(root, "src/daemon/a.c", "#include <time.h>\n#include <sys/socket.h>\n")
     only(includes.check(root), "src/gossip/a.c:1", "time.h")
 
 
@@ -138,10 +138,10 @@ def include_that_climbs_within_a_folder(root):
 @case
 def header_with_the_name_of_another(root):
     plant(root, "src/base/queue.h", "")
-    plant(root, "src/shell/queue.c", "")
+    plant(root, "src/daemon/queue.c", "")
     assert includes.check(root) == []
-    plant(root, "src/shell/queue.h", "")
-    only(includes.check(root), "src/shell/queue.h:1", "src/base/queue.h")
+    plant(root, "src/daemon/queue.h", "")
+    only(includes.check(root), "src/daemon/queue.h:1", "src/base/queue.h")
 
 
 @case
@@ -154,7 +154,7 @@ def include_downwards_is_right(root):
 @case
 def what_differs_from_run_to_run(root):
     plant(root, "src/gossip/a.c", '/* a double\n miss */\nint f(void); // float\nstatic const char s[] = "float";\n')
-    plant(root, "src/shell/a.c", "double f(void);\n")
+    plant(root, "src/daemon/a.c", "double f(void);\n")
     assert determinism.check(root) == []
     plant(root, "src/gossip/a.c", "int i;\ndouble f(void);\n")
     only(determinism.check(root), "src/gossip/a.c:2", "integers")

@@ -7,8 +7,8 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers
 
-VERBS = "src/cmd/kith_verbs.c"
-WAYS = "src/native/verbs.c"
+VERBS = "src/cmd/kith/verbs.c"
+WAYS = "src/api/v1/verbs.c"
 
 
 def tables(root):
@@ -28,4 +28,4 @@ def check(root):
 
 
 if __name__ == "__main__":
-    layers.finish(check(layers.ROOT), "Whatever `kith` can do, HTTP can do: see src/native/verbs.h.")
+    layers.finish(check(layers.ROOT), "Whatever `kith` can do, HTTP can do: see src/api/v1/verbs.h.")

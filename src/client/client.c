@@ -4,11 +4,11 @@
  */
 #include "kith/client.h"
 
+#include "auth/bearer.h"
 #include "base/mem.h"
 #include "client/address.h"
 #include "client/client_seen.h"
-#include "trust/bearer.h"
-#include "trust/keyfile.h"
+#include "pki/keyfile.h"
 #include "wire/frame.h"
 #include "wire/gen/access.h"
 #include "wire/gen/client.h"

@@ -5,7 +5,7 @@
  * "it does not know our keys" and "it does not answer" are three different messages. Knows frames as bytes only.
  */
 #include "base/time.h"
-#include "trust/keys.h"
+#include "pki/keys.h"
 
 struct link;
 

@@ -50,11 +50,11 @@ if get_option('programs')
         include_directories: kith_inc,
         implicit_include_directories: false,
         c_args: system_args,
-        dependencies: [kith_base_dep, kith_wire_dep, kith_trust_dep, kith_store_dep, kith_balance_dep, zmq],
+        dependencies: [kith_base_dep, kith_wire_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_store_dep, kith_balance_dep, zmq],
     )
     kith_client_dep = declare_dependency(
         link_with: kith_client,
         include_directories: kith_inc,
-        dependencies: [kith_base_dep, kith_wire_dep, kith_trust_dep, kith_store_dep, kith_balance_dep, zmq],
+        dependencies: [kith_base_dep, kith_wire_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_store_dep, kith_balance_dep, zmq],
     )
 endif

@@ -15,7 +15,7 @@ void control_free(struct control *c);
 
 /* EVENT_START: after the state is loaded; adopts found instances, starts what this host last ran. */
 void control_start(struct control *c, struct turn *t, const struct event_start *start);
-/* The door (access/door.h), before any part sees a frame. False: it is refused, and answered. Else *in is the request
+/* The door (access/authorize.h), before any part sees a frame. False: it is refused, and answered. Else *in is the request
  * that is to be done, and says who asks; it borrows from control until the next call. */
 bool control_admit(struct control *c, struct turn *t, struct incoming *in);
 /* A frame did not get as far as the door. */
@@ -26,7 +26,7 @@ bool control_receive(struct control *c, struct turn *t,
                      const struct incoming *in); /* false: not its kind */
 /* A frame by SOCKET_GATEWAY: whoever sent it is of another cluster. */
 void control_abroad(struct control *c, struct turn *t, const struct event_frame *e);
-/* Topics across bridges (bridges/crossing.h): the patterns that this peer is to hear for other clusters, in mem;
+/* Topics across bridges (federation/crossing.h): the patterns that this peer is to hear for other clusters, in mem;
  * what was heard; and what came from others, which stays readable for the step. False: no more. */
 uint32_t control_listens(struct control *c, const struct bytes **ret, struct arena *mem);
 void control_topics(struct control *c, struct turn *t, const struct topic_message *messages,

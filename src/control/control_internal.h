@@ -4,21 +4,21 @@
  * All parts of control together: for control.c, which calls them in turn, and for requests and commands that speak of
  * several. Parts read the catalog and write rows: what one writes, the others see when they settle.
  */
-#include "control/access/door.h"
+#include "control/access/authorize.h"
 #include "control/alerts/alerts.h"
-#include "control/bridges/bridges.h"
 #include "control/bus/bus_start.h"
 #include "control/commands/executor.h"
 #include "control/commands/watch.h"
 #include "control/common/context.h"
 #include "control/control.h"
 #include "control/endpoints/endpoint_set.h"
+#include "control/federation/bridges.h"
 #include "control/flags/flag_reports.h"
 #include "control/healing/healing.h"
 #include "control/host/arrival.h"
 #include "control/host/local.h"
 #include "control/host/mesh_trust.h"
-#include "control/keys/key_store.h"
+#include "control/kv/key_store.h"
 #include "control/placement/balance.h"
 #include "control/placement/place.h"
 #include "control/placement/regroup.h"
@@ -27,7 +27,7 @@
 #include "control/requests/exec.h"
 #include "control/requests/figures.h"
 #include "control/requests/logs.h"
-#include "control/requests/mesh_told.h"
+#include "control/requests/mesh_report.h"
 #include "control/scaling/scaling.h"
 #include "control/secrets/sealing.h"
 

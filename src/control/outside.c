@@ -1,7 +1,7 @@
 /* What the world outside says, other clusters included, that concerns one part alone. */
 #include "control/audit/audit.h"
-#include "control/bridges/hearing.h"
 #include "control/control_internal.h"
+#include "control/federation/dispatch.h"
 #include "control/requests/audit_requests.h"
 
 void control_exec_said(struct control *c, struct turn *t, const struct event_exec_said *e)

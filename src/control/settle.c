@@ -1,12 +1,12 @@
 /* In which order the parts decide, and when they do. */
+#include "auth/bus_keys.h"
 #include "control/audit/audit.h"
 #include "control/control_internal.h"
 #include "control/endpoints/failover.h"
 #include "control/host/host.h"
 #include "control/host/mesh_use.h"
-#include "control/keys/claiming.h"
-#include "control/keys/orphans.h"
-#include "trust/bus_keys.h"
+#include "control/kv/claiming.h"
+#include "control/kv/orphans.h"
 
 static void settle_keys(struct control *c, struct turn *t)
 {

@@ -1,5 +1,5 @@
 # Layer 4: what kith-earn reads out of the nodes' answers, keeps and decides. Pure, and no part of the daemon.
-kith_earn_deps = [kith_rules_dep, kith_calendar_dep, kith_base_dep]
+kith_earn_deps = [kith_bus_rules_dep, kith_calendar_dep, kith_base_dep]
 kith_earn = static_library(
     'kith_earn',
     files(

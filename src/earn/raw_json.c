@@ -1,6 +1,6 @@
 #include "earn/raw_json.h"
 
-#include "rules/rule_json.h"
+#include "bus/rules/rule_json.h"
 
 static bool begins(struct bytes value, char c)
 {

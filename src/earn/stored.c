@@ -1,7 +1,7 @@
 #include "earn/stored.h"
 
+#include "bus/rules/rule_value.h"
 #include "earn/raw_json.h"
-#include "rules/rule_value.h"
 
 #include <inttypes.h>
 #include <string.h>

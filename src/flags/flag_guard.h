@@ -9,7 +9,7 @@
  * Ville's inequality chance takes either ratio to 2^11 in less than one of 2,048 trials, however often it is looked at.
  * That holds for requests that fail independently of each other.
  *
- * mesh/arms.h is not used here because it waits for 5 % more errors, and so never sees 1 % become 2 %.
+ * mesh/canary_analysis.h is not used here because it waits for 5 % more errors, and so never sees 1 % become 2 %.
  *
  * Latency is judged in the same way, with requests above the other value's 90th percentile as errors. It counts only
  * if the median or the 95th percentile is also half as much again and FLAG_GUARD_SLOWER_US more.

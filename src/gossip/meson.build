@@ -21,10 +21,10 @@ kith_gossip = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: pure_args,
-    dependencies: [kith_state_dep, kith_trust_dep, kith_wire_dep, kith_base_dep, zstd],
+    dependencies: [kith_state_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_wire_dep, kith_base_dep, zstd],
 )
 kith_gossip_dep = declare_dependency(
     link_with: kith_gossip,
     include_directories: kith_inc,
-    dependencies: [kith_state_dep, kith_trust_dep, kith_wire_dep, kith_base_dep, zstd],
+    dependencies: [kith_state_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_wire_dep, kith_base_dep, zstd],
 )

@@ -1,6 +1,6 @@
 #include "http/api_token.h"
 
-#include "store/file.h"
+#include "os/file.h"
 #include "store/identity.h"
 
 #include <string.h>

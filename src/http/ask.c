@@ -1,9 +1,9 @@
 #include "http/ask.h"
 
 #include "base/mem.h"
-#include "shell/clock.h"
-#include "shell/sockets.h"
-#include "shell/transport.h"
+#include "daemon/net/sockets.h"
+#include "daemon/net/transport.h"
+#include "os/clock.h"
 #include "store/identity.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 #ifndef KITH_HTTP_ASK_H
 #define KITH_HTTP_ASK_H
 /*
- * Asks the peer's thread, as its own socket's clients do (shell/transport.h, TRANSPORT_INSIDE), and never waits: what
+ * Asks the peer's thread, as its own socket's clients do (daemon/net/transport.h, TRANSPORT_INSIDE), and never waits: what
  * was asked is matched with what is answered by a number. One thread's.
  *
  * A question of another program is one of the owner of the daemon's socket here: whoever asks in somebody's name has
@@ -24,7 +24,7 @@ uint64_t ask_send(struct ask *a, enum wire_kind kind, struct bytes payload, kith
 uint64_t ask_send_traced(struct ask *a, enum wire_kind kind, struct bytes payload,
                          kith_time within_us, const struct ulid *trace);
 
-/* Whether something was sent since this was asked last: then the socket has to be looked at (shell/pollset.h). */
+/* Whether something was sent since this was asked last: then the socket has to be looked at (daemon/pollset.h). */
 bool ask_sent(struct ask *a);
 
 struct ask_answer { /* borrowed until the next call */

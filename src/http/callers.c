@@ -1,7 +1,7 @@
 #include "http/callers.h"
 
 #include "base/mem.h"
-#include "shell/listen.h"
+#include "os/listen.h"
 
 #include <assert.h>
 #include <netinet/in.h>

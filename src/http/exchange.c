@@ -1,9 +1,9 @@
 #include "http/exchange.h"
 
+#include "auth/response_filter.h"
 #include "http/http_stream.h"
 #include "http/json.h"
 #include "http/rights.h"
-#include "trust/sieve.h"
 #include "wire/text.h"
 
 #include <inttypes.h>

@@ -16,13 +16,13 @@
  * Errors have one shape: {"error": {"code": "not_found", "text": "..."}}; and where Consul's clients ask, the text
  * alone, as Consul's own agent answers.
  */
+#include "api/model/directory.h"
+#include "api/model/event_list.h"
+#include "api/model/key_cache.h"
+#include "auth/rolebook.h"
+#include "daemon/times.h"
 #include "http/cache.h"
-#include "http/directory.h"
-#include "http/event_list.h"
-#include "http/key_cache.h"
 #include "http/route.h"
-#include "shell/times.h"
-#include "trust/rolebook.h"
 #include "wire/wire.h"
 
 #define EXCHANGE_WAIT_US     (5 * KITH_MIN) /* for a change, when the client does not say; as Consul */
@@ -54,7 +54,7 @@ struct hub { /* what all exchanges share; the HTTP thread's */
     struct cache cache;
     struct held *held;                /* the lookup file (client/held.h) */
     struct messages *messages;        /* streams of them (messages.h) */
-    struct happenings *happenings;    /* what happens (happenings.h) */
+    struct happenings *happenings;    /* what happens (event_feed.h) */
     struct rolebook rolebook;         /* as the peer tells it */
     struct resource roles;            /* changes with it */
     struct token_bucket logins;       /* ID tokens that may be checked */

@@ -1,18 +1,18 @@
 #include "http/http.h"
 
+#include "api/model/event_feed.h"
 #include "base/hlc.h"
 #include "base/mem.h"
 #include "client/held.h"
+#include "daemon/actor_message.h"
 #include "http/access_log.h"
 #include "http/allowed_hosts.h"
 #include "http/ask.h"
-#include "http/happenings.h"
 #include "http/messages.h"
 #include "http/server.h"
 #include "http/tls.h"
-#include "shell/clock.h"
-#include "shell/log.h"
-#include "shell/mail.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "store/lookup_read.h"
 
 #include <signal.h>

@@ -9,7 +9,7 @@
  *
  * The parts, bottom up: target, route, json, directory, key cache (pure); exchange (a request and its answer), stream;
  * access_log, pass, ask, server (the outside); this, which joins them. What is answered stands in tables of routes that
- * it is given: src/consul and src/native have them.
+ * it is given: src/api/consul and src/api/v1 have them.
  */
 #include "http/feed.h"
 
@@ -45,13 +45,13 @@ struct http;
 /* Listens; nothing is answered yet. NULL with the reason in *why. */
 struct http *http_open(const struct http_config *config, struct buf *why);
 
-/* Where the lookups' thread passes its jobs on (shell/shell_lookups.h); http_stop() closes it, when that thread has
+/* Where the lookups' thread passes its jobs on (daemon/shell_lookups.h); http_stop() closes it, when that thread has
  * ended. */
 zsock_t *http_feed(struct http *h);
-/* Where the peer's thread passes jobs on that are about keys (shell/loop.h); as above. */
+/* Where the peer's thread passes jobs on that are about keys (daemon/loop.h); as above. */
 zsock_t *http_keys(struct http *h);
 
-/* From now on requests are answered, by a thread. `context`: shell/transport.h, until http_stop(). */
+/* From now on requests are answered, by a thread. `context`: daemon/net/transport.h, until http_stop(). */
 void http_start(struct http *h, void *context);
 
 /* Requests up to now; from any thread. */

@@ -1,7 +1,7 @@
 #include "http/http_stream.h"
 
+#include "api/model/event_feed.h"
 #include "base/mem.h"
-#include "http/happenings.h"
 #include "http/json.h"
 #include "http/messages.h"
 #include "http/rights.h"

@@ -19,7 +19,7 @@
  *                                                                    it is gone
  *     members  {"index": 8, "members": [...]}            as /api/v1/members
  *     whole    {"index": 8}                              and that was all
- *     happened {"position": 9, "what": ...}          as /api/v1/events, of a stream of happenings (happenings.h), which
+ *     happened {"position": 9, "what": ...}          as /api/v1/events, of a stream of happenings (event_feed.h), which
  *                                                    has begin and these
  *     changed  {"index": 10, "service": "web"}       such a stream tells also which services lookups answer otherwise
  *                                                    for

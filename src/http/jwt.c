@@ -1,6 +1,6 @@
 #include "http/jwt.h"
 
-#include "trust/base64url.h"
+#include "pki/base64url.h"
 
 #include <gnutls/abstract.h>
 #include <gnutls/crypto.h>

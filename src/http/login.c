@@ -2,7 +2,7 @@
 
 #include "http/jwt.h"
 #include "http/rights.h"
-#include "shell/clock.h"
+#include "os/clock.h"
 #include "wire/text.h"
 
 #include <string.h>

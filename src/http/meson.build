@@ -1,15 +1,51 @@
-# Layer 8: HTTP as such, and what it knows of the cluster. Sees czmq, libzmq, libmicrohttpd, gnutls, wslay and jansson.
-kith_http_deps = [kith_shell_dep, kith_client_dep, kith_store_dep, kith_spec_dep, kith_view_dep, kith_trust_dep, kith_wire_dep, kith_base_dep, microhttpd, gnutls, wslay, md, jansson, czmq, zmq, threads]
+# The HTTP server. It is one library with src/api/model, since each includes the other.
+kith_http_sources = files(
+    'access_log.c',
+    'allowed_hosts.c',
+    'answer.c',
+    'api_token.c',
+    'ask.c',
+    'cache.c',
+    'callers.c',
+    'exchange.c',
+    'feed.c',
+    'http.c',
+    'http_stream.c',
+    'json.c',
+    'jwt.c',
+    'login.c',
+    'messages.c',
+    'replies.c',
+    'rights.c',
+    'route.c',
+    'route_needs.c',
+    'server.c',
+    'server_head.c',
+    'server_listen.c',
+    'server_socket.c',
+    'server_stream.c',
+    'session.c',
+    'show.c',
+    'target.c',
+    'tls.c',
+    '../api/model/directory.c',
+    '../api/model/directory_read.c',
+    '../api/model/event_feed.c',
+    '../api/model/event_list.c',
+    '../api/model/fingerprint.c',
+    '../api/model/key_cache.c',
+    '../api/model/member_same.c',
+)
+kith_http_deps = [
+    kith_auth_dep, kith_base_dep, kith_client_dep, kith_daemon_dep, kith_flags_dep, kith_os_dep, kith_pki_dep,
+    kith_store_dep, kith_view_dep, kith_wire_dep, czmq, gnutls, jansson, md, microhttpd, wslay,
+]
 kith_http = static_library(
     'kith_http',
-    files(
-        'access_log.c', 'allowed_hosts.c', 'answer.c', 'ask.c', 'cache.c', 'callers.c', 'directory.c', 'directory_read.c', 'event_list.c', 'exchange.c', 'feed.c', 'http.c',
-        'json.c', 'jwt.c', 'login.c', 'member_same.c', 'messages.c', 'happenings.c', 'api_token.c', 'fingerprint.c', 'replies.c', 'rights.c', 'route.c', 'route_needs.c', 'server.c', 'server_head.c', 'server_listen.c', 'server_socket.c',
-        'server_stream.c', 'session.c', 'key_cache.c', 'show.c', 'http_stream.c', 'target.c', 'tls.c',
-    ),
+    kith_http_sources,
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
     dependencies: kith_http_deps,
 )
-kith_http_dep = declare_dependency(link_with: kith_http, dependencies: kith_http_deps)
+kith_http_dep = declare_dependency(link_with: kith_http, include_directories: kith_inc, dependencies: kith_http_deps)

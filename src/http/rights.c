@@ -1,11 +1,11 @@
 #include "http/rights.h"
 
+#include "auth/access_text.h"
 #include "http/http_stream.h"
 #include "http/route_needs.h"
 #include "http/session.h"
-#include "shell/clock.h"
-#include "shell/listen.h"
-#include "trust/access_text.h"
+#include "os/clock.h"
+#include "os/listen.h"
 #include "wire/text.h"
 
 #include <netinet/in.h>
@@ -113,7 +113,7 @@ static struct bytes client_of(const struct exchange *x, char text[INET6_ADDRSTRL
     return bytes_str(text);
 }
 
-/* The peer's door hears of it (control/access/door.h). */
+/* The peer's door hears of it (control/access/authorize.h). */
 static void tell_peer(struct exchange *x, const struct authority_subject *who,
                       struct access_decision says)
 {

@@ -5,7 +5,7 @@
  *
  * A token comes as X-Consul-Token, as a bearer token, or as the parameter `token`; a browser that has signed in brings
  * a cookie instead (session.h), which counts for pages of this server only. This peer's own token (api_token.h) may do
- * everything. The holder of another one may do what its roles say (trust/authority.h): what is read here is decided and
+ * everything. The holder of another one may do what its roles say (auth/authority.h): what is read here is decided and
  * filtered here, and the peer is asked in his name. Whoever brings none may read what is no secret, from this host; or,
  * where there is a role anonymous, do what that says. A token that nobody knows counts as none for such reads, unless
  * it looks like one of Kith's: clients of Consul bring what they were once given.

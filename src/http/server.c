@@ -5,7 +5,7 @@
 #include "http/replies.h"
 #include "http/rights.h"
 #include "http/tls.h"
-#include "shell/clock.h"
+#include "os/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>

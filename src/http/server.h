@@ -14,8 +14,8 @@
  * closed, one whose host is silent after SERVER_SILENT_S. Answers on their way hold SERVER_UNSENT_MAX bytes at most,
  * others are refused meanwhile (503).
  */
+#include "daemon/pollset.h"
 #include "http/exchange.h"
-#include "shell/pollset.h"
 
 #define SERVER_CONNECTIONS_MAX 10000u
 #define SERVER_FILES_KEPT      8500u /* of the limit of open files: for the peer's own connections */

@@ -3,7 +3,7 @@
 #include "http/allowed_hosts.h"
 #include "http/server_internal.h"
 #include "http/session.h"
-#include "shell/listen.h"
+#include "os/listen.h"
 
 #include <gnutls/gnutls.h>
 #include <stdio.h>

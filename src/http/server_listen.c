@@ -1,6 +1,6 @@
 #include "http/server_internal.h"
 
-#include "shell/listen.h"
+#include "os/listen.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

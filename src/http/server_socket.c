@@ -13,7 +13,7 @@
 #include "http/http_stream.h"
 #include "http/json.h"
 #include "http/server_internal.h"
-#include "shell/clock.h"
+#include "os/clock.h"
 
 #include <errno.h>
 #include <gnutls/gnutls.h>

@@ -2,7 +2,7 @@
  * Source: WHATWG HTML, 9.2. */
 #include "http/http_stream.h"
 #include "http/server_internal.h"
-#include "shell/clock.h"
+#include "os/clock.h"
 
 #include <inttypes.h>
 #include <string.h>

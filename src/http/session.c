@@ -1,7 +1,7 @@
 #include "http/session.h"
 
 #include "http/target.h"
-#include "trust/keys.h"
+#include "pki/keys.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #ifndef KITH_HTTP_SHOW_H
 #define KITH_HTTP_SHOW_H
 /* Members and endpoints as Kith's own API has them in JSON, in its lists and in streams alike (docs/openapi.yaml). */
-#include "http/directory.h"
+#include "api/model/directory.h"
 
 /* All of them, as an array. */
 void show_members(struct buf *out, struct directory *d);

@@ -1,7 +1,7 @@
 #include "http/tls.h"
 
 #include "base/mem.h"
-#include "store/file.h"
+#include "os/file.h"
 
 #include <assert.h>
 #include <dirent.h>

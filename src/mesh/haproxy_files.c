@@ -1,6 +1,6 @@
 #include "mesh/haproxy_files.h"
 
-#include "trust/keys.h"
+#include "pki/keys.h"
 
 void haproxy_files_add(struct haproxy_files *f, const char *name, struct buf *text)
 {

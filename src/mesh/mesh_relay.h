@@ -3,7 +3,7 @@
 /*
  * Calls between clusters, through a gateway of each: application, HAProxy of its host, of its cluster's gateway, of the
  * other cluster's, endpoint. Every host of a cluster shows certificates of one authority, which is made of the ring's
- * secret; the other cluster knows its public half from the bridge (control/bridges/relays.h).
+ * secret; the other cluster knows its public half from the bridge (control/federation/relays.h).
  *
  * The caller's host and the other cluster's gateway show each other theirs; the one between them hands on what it
  * cannot read, since encrypting all once more would take longer than the rest of the way. For whom it is stands in the
@@ -14,7 +14,7 @@
  */
 #include "base/buf.h"
 #include "mesh/haproxy_files.h"
-#include "trust/mesh_identity.h"
+#include "pki/mesh_identity.h"
 
 struct mesh;
 

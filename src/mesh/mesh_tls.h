@@ -2,10 +2,10 @@
 #define KITH_MESH_MESH_TLS_H
 /*
  * Who is who between the HAProxies of hosts: the members whose certificates count here, each checked once
- * (trust/mesh_authority.h), and this host's own authority, which issues for the instances here.
+ * (pki/mesh_authority.h), and this host's own authority, which issues for the instances here.
  */
 #include "base/tree.h"
-#include "trust/mesh_identity.h"
+#include "pki/mesh_identity.h"
 #include "wire/effect.h"
 
 struct mesh_node {

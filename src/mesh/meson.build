@@ -1,14 +1,14 @@
-# Layer 4: what HAProxy is to do, as data. Sees src/base, src/wire, src/balance and src/trust.
+# Layer 4: what HAProxy is to do, as data. Sees src/base, src/wire, src/balance and src/pki.
 kith_mesh = static_library(
     'kith_mesh',
-    files('arms.c', 'haproxy_access.c', 'haproxy_config.c', 'haproxy_files.c', 'haproxy_hold.c', 'haproxy_marks.c', 'haproxy_stale.c', 'haproxy_steps.c', 'haproxy_tls.c', 'mesh.c', 'mesh_status.c', 'mesh_tls.c', 'refusals.c', 'reloads.c', 'mesh_relay.c', 'requests.c', 'retries.c', 'rollouts.c', 'steering.c', 'trials.c'),
+    files('canary_analysis.c', 'haproxy_access.c', 'haproxy_config.c', 'haproxy_files.c', 'haproxy_hold.c', 'haproxy_marks.c', 'haproxy_stale.c', 'haproxy_steps.c', 'haproxy_tls.c', 'mesh.c', 'mesh_status.c', 'mesh_tls.c', 'refusals.c', 'reloads.c', 'mesh_relay.c', 'requests.c', 'retries.c', 'rollouts.c', 'steering.c', 'trials.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: pure_args,
-    dependencies: [kith_wire_dep, kith_balance_dep, kith_trust_dep],
+    dependencies: [kith_wire_dep, kith_balance_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep],
 )
 kith_mesh_dep = declare_dependency(
     link_with: kith_mesh,
     include_directories: kith_inc,
-    dependencies: [kith_wire_dep, kith_balance_dep, kith_trust_dep],
+    dependencies: [kith_wire_dep, kith_balance_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep],
 )

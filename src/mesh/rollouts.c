@@ -1,6 +1,6 @@
 #include "mesh/rollouts.h"
 
-#include "mesh/arms.h"
+#include "mesh/canary_analysis.h"
 
 /* One that failed is nothing to compare the next one with. */
 void rollouts_take(struct mesh_rollout *r, const struct ulid *version)

@@ -1,6 +1,6 @@
 #include "mesh/trials.h"
 
-#include "mesh/arms.h"
+#include "mesh/canary_analysis.h"
 
 #include <string.h>
 

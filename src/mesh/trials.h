@@ -4,7 +4,7 @@
  * Trials of a service (`traffic:`): a share of its requests goes to another version. One that does badly beside the
  * others is withdrawn on this host, and gets nothing until `traffic:` says something else:
  *
- *   errors    many more than the others (arms.h)
+ *   errors    many more than the others (canary_analysis.h)
  *   latency   on average more than TRIAL_SLOWER times the others' and TRIAL_SLOWER_US, of TRIAL_REQUESTS or more, where
  *             none counts for more than TRIAL_SLOWEST times what is typical
  */
@@ -19,7 +19,7 @@ void trials_note(struct mesh_service *s, const struct request *r);
 void trials_judge(struct mesh_service *s);
 /* The first one had enough requests to be judged, and was not withdrawn. */
 bool trials_does_well(const struct mesh_service *s);
-/* A window is over (arms.h). */
+/* A window is over (canary_analysis.h). */
 void trials_fade(struct mesh_service *s);
 
 #endif

@@ -1,7 +1,7 @@
 #include "peer/info.h"
 
+#include "auth/authority.h"
 #include "base/buf.h"
-#include "trust/authority.h"
 
 static struct bytes text(struct arena *mem, const char *first, const char *second)
 {

@@ -1,7 +1,16 @@
 # Layer 6: the machine. Pure; sees the layers below, but not the libraries of layer 5.
 kith_peer = static_library(
     'kith_peer',
-    files('end.c', 'info.c', 'outbox.c', 'peer.c', 'peer_crossing.c', 'peer_start.c', 'store_watch.c', 'stream_gate.c'),
+    files(
+        'end.c',
+        'info.c',
+        'outbox.c',
+        'peer.c',
+        'peer_crossing.c',
+        'peer_start.c',
+        'store_watch.c',
+        'stream_gate.c',
+    ),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: pure_args,

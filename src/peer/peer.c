@@ -10,11 +10,11 @@
  */
 #include "peer/peer_internal.h"
 
+#include "auth/authority.h"
 #include "base/mem.h"
 #include "peer/peer_crossing.h"
 #include "peer/stream_gate.h"
 #include "state/loads.h"
-#include "trust/authority.h"
 
 #include <assert.h>
 #include <string.h>

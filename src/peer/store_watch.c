@@ -1,7 +1,7 @@
 #include "peer/store_watch.h"
 
+#include "auth/authority.h"
 #include "state/state.h"
-#include "trust/authority.h"
 
 void store_watch_stored(struct store_watch *w, struct turn *t)
 {

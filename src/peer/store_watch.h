@@ -10,7 +10,7 @@
 /* After a failed store: how long until it is tried again. */
 #define STORE_WATCH_RETRY (500 * KITH_MS)
 /* Batches that the disk may be behind. While it stands still rows are gathered beyond that, each once however often it
- * changes, in place of ever more batches. As many as go into one commit (shell/writer.h). */
+ * changes, in place of ever more batches. As many as go into one commit (daemon/writer.h). */
 #define STORE_WATCH_BEHIND_MAX 256
 /* Samples of the host in a row, about one a second, in which nothing that waits came onto the disk: it stands still. */
 #define STORE_WATCH_STILL 10

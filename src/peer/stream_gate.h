@@ -2,7 +2,7 @@
 #define KITH_PEER_STREAM_GATE_H
 /*
  * Who may have a byte stream to this host: members that live, by a key that was admitted. What goes over it is none of
- * the machine's business; once it stands, its frames do not come here (shell/streams/stream_set.h).
+ * the machine's business; once it stands, its frames do not come here (daemon/transfer/stream_set.h).
  */
 #include "state/members.h"
 #include "state/turn.h"

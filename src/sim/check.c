@@ -3,7 +3,7 @@
 #include "base/hlc.h"
 #include "base/mem.h"
 #include "base/tree.h"
-#include "control/keys/acceptor.h"
+#include "control/kv/paxos/acceptor.h"
 #include "gossip/membership/rejoin.h"
 #include "sim/healthy.h"
 #include "sim/sim_view.h"
@@ -376,7 +376,7 @@ static void check_start(struct check *c, uint32_t host, kith_time now_us, kith_t
 }
 
 /* What a proposer has on its disk of a decision, and a later one may have to finish: others may then hold it as rows of
- * the first (src/control/keys/acceptor.h). */
+ * the first (src/control/kv/paxos/acceptor.h). */
 static void check_held(struct check *c, uint32_t host, kith_time now_us,
                        const struct store_write *w, uint64_t token)
 {

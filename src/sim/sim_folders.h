@@ -1,7 +1,7 @@
 #ifndef KITH_SIM_FOLDERS_H
 #define KITH_SIM_FOLDERS_H
 /*
- * The data folders of virtual hosts, by the rules of shell/lineage.h. Every start writes into what it finds, so it
+ * The data folders of virtual hosts, by the rules of daemon/lineage.h. Every start writes into what it finds, so it
  * shows when an instance gets an older copy of its data than there is, or none where there are some.
  */
 #include "wire/effect.h"

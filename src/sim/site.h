@@ -5,12 +5,12 @@
  * what happens into events and effects into what happens; decides nothing.
  */
 #include "peer/peer.h"
+#include "pki/keys.h"
 #include "sim/check.h"
 #include "sim/disk.h"
 #include "sim/measure.h"
 #include "sim/net.h"
 #include "sim/sim_procs.h"
-#include "trust/keys.h"
 
 /* Virtual wall clocks start here: 2026-01-01. */
 #define SITE_WALL_START (1767225600 * KITH_SEC)

@@ -1,7 +1,7 @@
 #include "sim/site_internal.h"
 
 #include "base/mem.h"
-#include "trust/token.h"
+#include "pki/token.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 #include "sim/world.h"
 
 #include "base/mem.h"
+#include "sim/baseline/rival.h"
 #include "sim/converge.h"
 #include "sim/moves.h"
-#include "sim/rival.h"
 #include "sim/script.h"
 #include "sim/sim_alerts.h"
 #include "sim/sim_folders.h"

@@ -27,7 +27,7 @@ struct world_apply {
 /* What runs on the hosts. */
 enum world_rival {
     WORLD_KITH,
-    WORLD_SWIM,      /* sim/swim.h, to compare with */
+    WORLD_SWIM,      /* sim/baseline/swim.h, to compare with */
     WORLD_LIFEGUARD, /* the same with Lifeguard */
 };
 

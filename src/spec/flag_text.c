@@ -1,8 +1,8 @@
 #include "spec/flag_text.h"
 
 #include "base/mem.h"
+#include "bus/rules/expr.h"
 #include "calendar/civil.h"
-#include "rules/expr.h"
 #include "spec/units.h"
 #include "spec/yaml_json.h"
 

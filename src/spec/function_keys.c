@@ -1,7 +1,7 @@
 #include "spec/function_keys.h"
 
 #include "base/subject.h"
-#include "calls/schema_text.h"
+#include "jsonschema/schema_text.h"
 #include "spec/yaml_json.h"
 #include "spec/yaml_write.h"
 

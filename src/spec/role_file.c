@@ -1,8 +1,8 @@
 #include "spec/role_file.h"
 
+#include "auth/access_text.h"
 #include "spec/schema.h"
 #include "spec/yaml_write.h"
-#include "trust/access_text.h"
 #include "wire/text.h"
 
 #define RULE_EXAMPLE "{may: write, on: \"key:shop/*\"} or {deny: \"key:shop/payment\"}"

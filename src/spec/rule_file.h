@@ -13,9 +13,9 @@
  *
  * Besides: where, time, set or make, window (10s, {size: 10s, every: 2s} or {gap: 30s}), top, join, once, state,
  * bucket, having, route, call (a subject that is asked; its answer goes to `to`) and do (a command of `kith`).
- * rules/rule.h says what each means.
+ * bus/rules/rule.h says what each means.
  */
-#include "rules/rule.h"
+#include "bus/rules/rule.h"
 #include "spec/errors.h"
 
 #define RULE_FILE_MAX 64 /* rules of one text */

@@ -46,7 +46,8 @@ struct members;
 #define FEATURE_EXITS    2 /* on_exit, before_start, before_stop, restart.unhealthy */
 #define FEATURE_JOBS     2 /* job, table job */
 #define FEATURE_LEASES   2 /* partition: quorum and owner, table lease */
-#define FEATURE_VOTERS   2 /* table voters, asked for of the living alone: control/keys/voting.h */
+#define FEATURE_VOTERS                                                                             \
+    2 /* table voters, asked for of the living alone: control/kv/paxos/voting.h */
 #define FEATURE_DEVICES  2 /* resources.devices, tags in `place` */
 #define FEATURE_PRIORITY 2 /* priority */
 #define FEATURE_STRATEGY 2 /* place.strategy cheap and adaptive */

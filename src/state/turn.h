@@ -32,7 +32,7 @@ struct incoming {
     uint64_t route;    /* 0: cannot be answered */
     struct bytes from; /* text address or URI */
     const struct authority_subject
-        *rights; /* of a client, for this step (control/access/door.h); else NULL */
+        *rights; /* of a client, for this step (control/access/authorize.h); else NULL */
     /* Leaves out of an answer what it may not see. True: *out is to be sent in its place. NULL: it sees all. */
     bool (*sift)(const struct authority_subject *who, enum wire_kind kind, struct bytes payload,
                  struct buf *out);

@@ -1,8 +1,8 @@
 #include "store/audit_files.h"
 
+#include "audit/audit_line.h"
 #include "base/mem.h"
-#include "store/file.h"
-#include "trust/audit_line.h"
+#include "os/file.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 #ifndef KITH_STORE_AUDIT_FILES_H
 #define KITH_STORE_AUDIT_FILES_H
 /*
- * The audit log of a host on disk (trust/audit_line.h). Lines come here from the registry, which keeps them until they
+ * The audit log of a host on disk (audit/audit_line.h). Lines come here from the registry, which keeps them until they
  * are: so the same ones may come again after a crash or a failure, and are then added once.
  *
  *     DATA/audit/NUMBER.jsonl   lines from this one on: an eighth of what is kept, by size or by age

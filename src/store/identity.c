@@ -1,8 +1,8 @@
 #include "store/identity.h"
 
-#include "store/file.h"
-#include "trust/keyfile.h"
-#include "trust/keys.h"
+#include "os/file.h"
+#include "pki/keyfile.h"
+#include "pki/keys.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "store/store_internal.h"
 
 #include "base/mem.h"
-#include "store/file.h"
+#include "os/file.h"
 #include "store/lock.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 #include "view/access_fields.h"
 
-#include "trust/access_text.h"
+#include "auth/access_text.h"
 #include "wire/text.h"
 
 /* Takes the buffer over. The name of a key may be no text. */

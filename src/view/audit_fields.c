@@ -1,7 +1,7 @@
 #include "view/audit_fields.h"
 
+#include "audit/audit_line.h"
 #include "base/mem.h"
-#include "trust/audit_line.h"
 #include "view/view_table.h"
 #include "view/view_yaml.h"
 

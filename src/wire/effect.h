@@ -113,7 +113,7 @@ struct effect_start {
     struct stop_policy stop;
     struct usage_limits limits;
     struct hook_spec before_start, before_stop; /* resolved as argv */
-    bool data_counts; /* its data have a lineage, which EVENT_STARTED tells; see shell/lineage.h */
+    bool data_counts; /* its data have a lineage, which EVENT_STARTED tells; see daemon/lineage.h */
     bool state;       /* it does not start with other data than these */
     struct ulid data; /* zero: whatever is there. The instance's own id: nothing, it begins again */
     kith_time lease_us; /* it ends then, unless EFFECT_LEASE says later; 0: it needs no lease */
@@ -335,7 +335,7 @@ struct told_session {
     struct session_row session;
 };
 
-/* A row about who may do what (trust/rolebook.h). */
+/* A row about who may do what (auth/rolebook.h). */
 struct told_access {
     uint32_t table;
     struct bytes key;
@@ -379,7 +379,7 @@ struct effect_stream {
 /*
  * The data folder of a slot on another host, as it is there, shall be here. A pass copies what differs, so the first
  * one is taken while the service still runs there, and the last one when it has ended: only then there is a folder that
- * a service can start with. A folder that was here before is kept beside it (shell/lineage.h). Asked again after a
+ * a service can start with. A folder that was here before is kept beside it (daemon/lineage.h). Asked again after a
  * failure, or by a new daemon, it goes on with what is here already.
  */
 enum data_pass {

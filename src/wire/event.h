@@ -98,7 +98,7 @@ struct event_start {
         horizon_us; /* whoever is dead for so long is forgotten; 0: the default (gossip/membership/reap.h) */
     kith_time
         vote_away_us; /* whoever is away for so long has no vote until it is back; 0: the default
-                                              (control/keys/voting.h) */
+                                              (control/kv/paxos/voting.h) */
     bool lookups;     /* EFFECT_LOOKUP is wanted */
     bool keys;        /* EFFECT_KEYS is wanted */
     bool history;     /* EFFECT_READ_HISTORY is answered */

@@ -3,7 +3,22 @@ subdir('gen')
 
 kith_wire = static_library(
     'kith_wire',
-    files('codec.c', 'effect.c', 'effect_list.c', 'effect_make.c', 'effect_table.c', 'event.c', 'wire_figure.c', 'frame.c', 'later.c', 'post.c', 'print.c', 'skim.c', 'text.c', 'value.c'),
+    files(
+        'codec.c',
+        'effect.c',
+        'effect_list.c',
+        'effect_make.c',
+        'effect_table.c',
+        'event.c',
+        'frame.c',
+        'later.c',
+        'post.c',
+        'print.c',
+        'skim.c',
+        'text.c',
+        'value.c',
+        'wire_figure.c',
+    ),
     wire_generated,
     include_directories: kith_inc,
     implicit_include_directories: false,

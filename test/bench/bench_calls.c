@@ -7,9 +7,9 @@
  *
  * $KITH_MESSAGES is a folder as `kith messages` writes it.
  */
-#include "cmd/kith_ask.h"
-#include "cmd/nats.h"
-#include "store/file.h"
+#include "bus/nats/nats.h"
+#include "cmd/kith/ask.h"
+#include "os/file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /*
- * What src/foresight reaches on public series, for scripts/lib/bench_foresight.py: a line `NAME VALUE` for each figure.
+ * What src/metrics/forecast reaches on public series, for scripts/lib/bench_foresight.py: a line `NAME VALUE` for each figure.
  *
  *   bench-foresight hours FILE             M4's hourly series: error beside Naive2, as the competition had it (OWA)
  *   bench-foresight minutes FILE STEP_S    a value a line: error beside the value of the day before
@@ -8,9 +8,9 @@
  */
 #include "base/mem.h"
 #include "base/rng.h"
-#include "foresight/hours.h"
-#include "foresight/minutes.h"
-#include "foresight/oddity.h"
+#include "metrics/forecast/hours.h"
+#include "metrics/forecast/minutes.h"
+#include "metrics/forecast/oddity.h"
 
 #include <inttypes.h>
 #include <math.h>

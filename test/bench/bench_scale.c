@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "control/scaling/scale_policy.h"
-#include "foresight/minutes.h"
+#include "metrics/forecast/minutes.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -22,7 +22,7 @@
 #define DAY_MINUTES 1440u
 #define FIRST_DAY   14u
 #define MOST        400u /* instances */
-#define AHEAD       2u   /* as in shell/history/demand_watch.h */
+#define AHEAD       2u   /* as in daemon/metrics/demand_watch.h */
 #define TARGET      .7   /* of the HPA */
 #define TOLERANCE   .1
 #define HPA_EVERY   15.0

@@ -1,10 +1,10 @@
 /*
  * bench-transport SECONDS: round trips and one-way throughput by each transport that a peer can be bound to,
  * with and without CURVE, at 200 B and 16 KiB; and by inproc, as the floor. Sockets are those of kithd
- * (shell/sockets.h), the two ends in two threads with a ZeroMQ context each. One JSON object a line.
+ * (daemon/net/sockets.h), the two ends in two threads with a ZeroMQ context each. One JSON object a line.
  */
-#include "shell/clock.h"
-#include "shell/sockets.h"
+#include "daemon/net/sockets.h"
+#include "os/clock.h"
 
 #include <assert.h>
 #include <pthread.h>

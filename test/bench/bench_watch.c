@@ -3,8 +3,8 @@
  * scripts/lib/bench_foresight.py: lines `NAME VALUE`. They have four weeks behind them, and then go on for a day.
  */
 #include "base/mem.h"
-#include "history/history.h"
-#include "shell/history/odd_watch.h"
+#include "daemon/metrics/odd_watch.h"
+#include "metrics/store/history.h"
 
 #include <malloc.h>
 #include <stdio.h>

@@ -5,17 +5,17 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_shell_dep, kith_base_dep],
+    dependencies: [kith_daemon_dep, kith_base_dep],
     build_by_default: false,
 )
 
 executable(
     'bench-calls',
-    ['bench_calls.c', '../../src/cmd/nats.c', '../../src/cmd/nats_socket.c', '../../src/cmd/nats_frame.c', '../../src/cmd/nats_inbox.c'],
+    ['bench_calls.c', '../../src/bus/nats/nats.c', '../../src/bus/nats/nats_socket.c', '../../src/bus/nats/nats_frame.c', '../../src/bus/nats/nats_inbox.c'],
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_trust_dep, kith_store_dep, kith_base_dep, gnutls, jansson, sodium, version_dep],
+    dependencies: [kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_store_dep, kith_base_dep, gnutls, jansson, sodium, version_dep],
     build_by_default: false,
 )
 
@@ -35,7 +35,7 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_trust_dep],
+    dependencies: [kith_pki_dep, kith_auth_dep, kith_audit_dep],
     build_by_default: false,
 )
 
@@ -54,7 +54,7 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_shell_dep, kith_base_dep],
+    dependencies: [kith_daemon_dep, kith_base_dep],
     build_by_default: false,
 )
 
@@ -134,7 +134,7 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_foresight_dep, kith_base_dep],
+    dependencies: [kith_metrics_forecast_dep, kith_base_dep],
     build_by_default: false,
 )
 
@@ -144,7 +144,7 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_control_dep, kith_foresight_dep, kith_base_dep],
+    dependencies: [kith_control_dep, kith_metrics_forecast_dep, kith_base_dep],
     build_by_default: false,
 )
 
@@ -164,7 +164,7 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_rules_dep, kith_base_dep],
+    dependencies: [kith_bus_rules_dep, kith_base_dep],
     build_by_default: false,
 )
 

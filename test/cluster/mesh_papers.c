@@ -13,8 +13,8 @@
 #include "base/mem.h"
 #include "mesh/haproxy_config.h"
 #include "mesh/haproxy_tls.h"
-#include "trust/armor.h"
-#include "trust/mesh_identity.h"
+#include "pki/armor.h"
+#include "pki/mesh_identity.h"
 
 #include <stdio.h>
 #include <stdlib.h>

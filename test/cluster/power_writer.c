@@ -12,8 +12,8 @@
  */
 #include "base/mem.h"
 #include "base/rng.h"
-#include "shell/mail.h"
-#include "shell/writer.h"
+#include "daemon/actor_message.h"
+#include "daemon/writer.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* What says who may do what: files of roles and issuers, Consul's policies, tokens, ID tokens and keys. What was
  * taken fits into a record, and a role that is written out reads the same again. */
-#include "consul/policy.h"
+#include "api/consul/policy.h"
+#include "auth/bearer.h"
 #include "http/jwt.h"
 #include "spec/issuer_file.h"
 #include "spec/role_file.h"
-#include "trust/bearer.h"
 
 #include <assert.h>
 

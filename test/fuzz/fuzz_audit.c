@@ -1,6 +1,6 @@
 /* Lines and heads as somebody may have left them in a file; and any bytes as the names in a line. */
-#include "trust/audit_check.h"
-#include "trust/signed_note.h"
+#include "audit/audit_check.h"
+#include "pki/signed_note.h"
 
 #include <stdlib.h>
 

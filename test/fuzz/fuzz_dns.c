@@ -1,6 +1,6 @@
 /* What anybody can send to DNS: whole messages, against a lookup file that a real writer has written, and names on
  * their own. */
-#include "dns/respond.h"
+#include "api/dns/respond.h"
 
 #include "base/mem.h"
 #include "store/lookup_file.h"

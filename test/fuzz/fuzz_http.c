@@ -1,10 +1,10 @@
 /* What clients of HTTP send, beyond what libmicrohttpd reads: the first byte says which. */
-#include "consul/body.h"
-#include "consul/consul_routes.h"
-#include "consul/filter.h"
-#include "consul/keys_body.h"
-#include "native/native_routes.h"
-#include "web/web.h"
+#include "api/consul/body.h"
+#include "api/consul/consul_routes.h"
+#include "api/consul/filter.h"
+#include "api/consul/keys_body.h"
+#include "api/ui/web.h"
+#include "api/v1/native_routes.h"
 
 #include "wire/text.h"
 

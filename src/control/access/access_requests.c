@@ -1,9 +1,9 @@
 #include "control/access/access_requests.h"
 
+#include "auth/access_text.h"
 #include "control/access/bus_holders.h"
-#include "control/bridges/bridge_rights.h"
 #include "control/common/reply.h"
-#include "trust/access_text.h"
+#include "control/federation/bridge_rights.h"
 #include "wire/frame.h"
 #include "wire/text.h"
 

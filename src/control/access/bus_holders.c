@@ -1,8 +1,8 @@
 #include "control/access/bus_holders.h"
 
+#include "auth/bus_rights.h"
 #include "control/bus/bus_request.h"
 #include "control/catalog/bus.h"
-#include "trust/bus_rights.h"
 #include "wire/gen/holder.h"
 
 #include <string.h>

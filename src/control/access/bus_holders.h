@@ -2,7 +2,7 @@
 #define KITH_CONTROL_BUS_HOLDERS_H
 /*
  * Holders of tokens on the message bus. Each is a user of its own there, whose key follows from the ring's secret and
- * the token's hash, and whose rights follow from its roles (trust/bus_rights.h). Servers read their accounts again when
+ * the token's hash, and whose rights follow from its roles (auth/bus_rights.h). Servers read their accounts again when
  * these change, and then drop the connections and subscriptions that are allowed no longer.
  *
  * They are told only of tokens that have asked for their key, which a row of table bus_holder says: most tokens never

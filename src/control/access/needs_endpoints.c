@@ -1,5 +1,5 @@
 /* What those need who register endpoints and prepared queries: a name stands for what is held under it now, too. */
-#include "control/access/request_needs.h"
+#include "control/access/required_permissions.h"
 #include "control/control_internal.h"
 #include "control/endpoints/queries.h"
 #include "control/endpoints/registrar.h"

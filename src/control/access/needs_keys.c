@@ -1,5 +1,5 @@
 /* What those need who use keys, sessions and topics. */
-#include "control/access/request_needs.h"
+#include "control/access/required_permissions.h"
 #include "control/catalog/service_status.h"
 #include "control/control_internal.h"
 #include "wire/gen/bridge.h"

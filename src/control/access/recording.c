@@ -1,8 +1,8 @@
 #include "control/access/recording.h"
 
+#include "auth/access_text.h"
+#include "auth/bearer.h"
 #include "control/audit/audit.h"
-#include "trust/access_text.h"
-#include "trust/bearer.h"
 #include "wire/frame.h"
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"

@@ -10,8 +10,8 @@
  * Lines have names, never values: of what a request carries only what is listed in recording.c, and of a failure only
  * its code, since its text may quote the request.
  */
+#include "audit/audit_line.h"
 #include "state/turn.h"
-#include "trust/audit_line.h"
 #include "wire/gen/access.h"
 
 struct audit;

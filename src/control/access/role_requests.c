@@ -1,9 +1,9 @@
 /* Roles are put, removed and listed. */
+#include "auth/access_text.h"
 #include "control/access/access_requests.h"
 #include "control/catalog/name_rules.h"
 #include "control/catalog/realm_rows.h"
 #include "control/common/reply.h"
-#include "trust/access_text.h"
 
 /* ---- somebody has to be left who may grant ---- */
 

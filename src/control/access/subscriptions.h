@@ -5,8 +5,8 @@
  * could be refused: so these are asked about again whenever the rolebook changes, and once a second for tokens that
  * expire.
  */
+#include "auth/rolebook.h"
 #include "state/turn.h"
-#include "trust/rolebook.h"
 
 #define SUBSCRIPTIONS_MAX  4096u    /* more than a peer takes: those that have ended stay a while */
 #define SUBSCRIPTIONS_LAST KITH_MIN /* the longest lease */

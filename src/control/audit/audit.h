@@ -1,22 +1,22 @@
 #ifndef KITH_CONTROL_AUDIT_H
 #define KITH_CONTROL_AUDIT_H
 /*
- * This host's audit log (trust/audit_line.h), which is written while the row `settings` of table audit says so.
+ * This host's audit log (audit/audit_line.h), which is written while the row `settings` of table audit says so.
  *
  * A line is a local row of the batch that has its change, so both are on disk or neither is, at the cost of no further
  * sync. Soon afterwards it goes into the files (store/audit_files.h) and leaves the registry. Each minute in which
- * lines were added the head is signed (trust/audit_head.h): it becomes a line itself, and this host's row of table
+ * lines were added the head is signed (audit/audit_head.h): it becomes a line itself, and this host's row of table
  * audit_head, of which the others keep some (witness.h).
  *
  * What a request's line says: control/access/recording.h. How many refusals get one: audit_refusals.h. What crosses
  * bridges: outflow.h. Logs that have lost lines: breaks.h.
  */
+#include "audit/audit_head.h"
 #include "control/audit/audit_refusals.h"
 #include "control/audit/breaks.h"
 #include "control/audit/outflow.h"
 #include "control/audit/witness.h"
 #include "state/members.h"
-#include "trust/audit_head.h"
 
 #define AUDIT_SETTINGS "settings"
 

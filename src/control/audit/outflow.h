@@ -5,9 +5,9 @@
  * it. Thousands of messages may cross in a second, so they are added up: one line a minute for each thing and cluster.
  * Beyond OUTFLOW_MAX things in a minute the others of a kind count together, as `KIND:*`.
  */
+#include "audit/audit_line.h"
 #include "base/arena.h"
 #include "base/tree.h"
-#include "trust/audit_line.h"
 
 #define OUTFLOW_EVERY KITH_MIN
 #define OUTFLOW_MAX   1024u

@@ -10,9 +10,9 @@
  * A head is contradicted when the next one is of no later line, or comes from a daemon that started with fewer lines:
  * the log was put back from a copy, or cut off. Such a head is the proof of that, and is not thinned out.
  */
+#include "audit/audit_head.h"
 #include "state/state.h"
 #include "state/turn.h"
-#include "trust/audit_head.h"
 
 #define WITNESS_HEADS  24u
 #define WITNESS_PROOFS 8u /* of these; the earliest ones stay */

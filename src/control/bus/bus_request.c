@@ -1,11 +1,11 @@
 #include "control/bus/bus_request.h"
 
+#include "auth/bus_keys.h"
 #include "base/hostport.h"
 #include "control/bus/bus_service.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/service_status.h"
 #include "control/common/reply.h"
-#include "trust/bus_keys.h"
 
 static bool any_carries(const struct members *all)
 {

@@ -1,8 +1,8 @@
 #include "control/bus/bus_start.h"
 
 #include "control/bus/bus_service.h"
-#include "control/catalog/alike.h"
 #include "control/catalog/bus.h"
+#include "control/catalog/spec_diff.h"
 #include "control/catalog/tags.h"
 #include "control/commands/command.h"
 #include "control/control_internal.h"

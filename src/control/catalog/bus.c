@@ -1,11 +1,11 @@
 #include "control/catalog/bus.h"
 
+#include "auth/bus_keys.h"
+#include "auth/bus_rights.h"
 #include "base/subject.h"
 #include "control/catalog/function_text.h"
 #include "control/catalog/values.h"
 #include "state/hash.h"
-#include "trust/bus_keys.h"
-#include "trust/bus_rights.h"
 
 #include <string.h>
 

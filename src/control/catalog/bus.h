@@ -15,10 +15,10 @@
  * answers to its own requests come to _INBOX.SERVICE.>, and to what others ask it, it may answer.
  */
 #include "control/catalog/catalog.h"
-#include "trust/keys.h"
+#include "pki/keys.h"
 
 #define BUS_ALIVE "kith.alive." /* subjects at which callers hear that somebody works for them */
-/* Before a function's name: where calls of it are answered (cmd/nats_inbox.h). */
+/* Before a function's name: where calls of it are answered (bus/nats/nats_inbox.h). */
 #define BUS_ANSWER      "_INBOX.*.*.*.*."
 #define BUS_SERVICE     "kith-nats"
 #define BUS_HELPER      "kith-bus" /* the service that moves dead letters, and may do everything */

@@ -6,8 +6,8 @@
  * Each server's host keeps them as its own replicas have them. So they go on whichever server leads, and outlive a
  * host; they are the same figures at each host, and are never added up. One of these hosts speaks for all.
  *
- * A process beside the server (cmd/bus_meter.h) leaves them in its folder, and the history takes them from there
- * (shell/history/bus_sample.h). The file is a message history_values of one step; from_ms is when it was measured. A
+ * A process beside the server (bus/server/bus_meter.h) leaves them in its folder, and the history takes them from there
+ * (daemon/metrics/bus_sample.h). The file is a message history_values of one step; from_ms is when it was measured. A
  * name without a slash is a figure of the server itself.
  */
 #include "base/bytes.h"

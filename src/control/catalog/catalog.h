@@ -17,7 +17,7 @@
 #include "control/catalog/lookup_changes.h"
 #include "control/catalog/slots_due.h"
 #include "control/catalog/specs.h"
-#include "control/catalog/stills.h"
+#include "control/catalog/stalled_nodes.h"
 #include "control/catalog/voters.h"
 #include "graph/graph.h"
 #include "state/content.h"

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_CLAIMS_H
 /*
  * Which host starts which run of a job: the rows of table job. A host starts a run only when the row says that it has
- * it, and more than half of the members decide what the row says (keys/claiming.h). So two coordinators, or the two
+ * it, and more than half of the members decide what the row says (kv/claiming.h). So two coordinators, or the two
  * sides of a cut, never start one run twice.
  *
  * A row has the last CLAIMS_MAX runs. What is for a time before those, or as old as one that fell out, is granted to

@@ -4,8 +4,8 @@
  * Rules go by names, and a renamed service answers by its former ones, too: by DNS and HTTP from threads that know
  * names alone. So a role that restricts a service has to do so by each of them. Renames and new roles are checked.
  */
+#include "auth/authority.h"
 #include "control/catalog/catalog.h"
-#include "trust/authority.h"
 
 /* The role denies the service by the name `from`, or makes that an exception to a wider rule, and does not by `to`.
  * *ret says by which rule. */

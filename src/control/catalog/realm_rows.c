@@ -1,7 +1,7 @@
 #include "control/catalog/realm_rows.h"
 
+#include "auth/rolebook.h"
 #include "control/catalog/patterns.h"
-#include "trust/rolebook.h"
 
 static bool read_row(const struct row *row, struct realm *ret, struct arena *mem)
 {

@@ -10,9 +10,9 @@
  * Of these only endpoints and slots change while an instance runs, and they are the same for every instance of a
  * service: values_hash() stands for all of them, so that hosts can compare.
  */
+#include "auth/bearer.h"
 #include "control/catalog/mesh_addresses.h"
 #include "control/catalog/service_status.h"
-#include "trust/bearer.h"
 
 /* A service that is wanted, not needed, and is to run but does not, for so long: users are told. */
 #define VALUES_ABSENT (30 * KITH_SEC)

@@ -3,7 +3,7 @@
 /*
  * Who decides what must not be decided twice: conditional writes of keys, locks, sessions whose peer is away, runs of
  * jobs, and leases. More than half of the voter set do, the dead in it included. It is the row VOTERS_KEY of table
- * voters; how it comes about and changes, and why that is safe, says keys/voting.h.
+ * voters; how it comes about and changes, and why that is safe, says kv/paxos/voting.h.
  *
  * In a cluster of up to VOTERS_MAX hosts all have a vote but those that were away for long. While there is no set,
  * since this host is alone, a member of an earlier version lives, or more than VOTERS_MAX were known when it should

@@ -2,7 +2,7 @@
 
 #include "control/commands/command_history.h"
 #include "control/commands/desire.h"
-#include "control/commands/rehearsal.h"
+#include "control/commands/dry_run.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
 #include "wire/text.h"

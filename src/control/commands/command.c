@@ -2,10 +2,10 @@
 
 #include "control/catalog/edges.h"
 #include "control/catalog/references.h"
-#include "control/commands/again.h"
 #include "control/commands/desire.h"
 #include "control/commands/rename.h"
 #include "control/commands/resize.h"
+#include "control/commands/restart_instance.h"
 #include "control/commands/revert.h"
 #include "control/commands/revise.h"
 #include "control/commands/stale.h"

@@ -1,7 +1,7 @@
 #include "control/commands/decision.h"
 
 #include "control/catalog/versions.h"
-#include "control/keys/key_store.h"
+#include "control/kv/key_store.h"
 #include "state/merge.h"
 
 #include <string.h>

@@ -1,10 +1,10 @@
 #include "control/commands/drill.h"
 
-#include "control/bridges/drills.h"
-#include "control/bridges/realms.h"
 #include "control/catalog/patterns.h"
-#include "control/commands/reword.h"
+#include "control/commands/rewrite_references.h"
 #include "control/control_internal.h"
+#include "control/federation/standby/drills.h"
+#include "control/federation/standby/realms.h"
 #include "wire/gen/bridge.h"
 
 #include <string.h>

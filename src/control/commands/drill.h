@@ -7,7 +7,7 @@
  * reached from there, and what other clusters are told.
  *
  * They are applied as by a person, so whatever a service needs and this cluster lacks is said at once. What becomes
- * of them is control/bridges/drills.h.
+ * of them is control/federation/standby/drills.h.
  */
 #include "control/commands/command.h"
 

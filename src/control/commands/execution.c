@@ -5,7 +5,7 @@
 #include "control/commands/command_history.h"
 #include "control/commands/decision.h"
 #include "control/commands/draft.h"
-#include "control/commands/rehearsal.h"
+#include "control/commands/dry_run.h"
 #include "control/commands/revert.h"
 #include "control/control_internal.h"
 

@@ -1,17 +1,17 @@
 #include "control/commands/rename.h"
 
+#include "auth/access_text.h"
 #include "base/label.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/name_rules.h"
 #include "control/catalog/realm_rows.h"
 #include "control/catalog/references.h"
 #include "control/commands/revise.h"
-#include "control/commands/reword.h"
+#include "control/commands/rewrite_references.h"
 #include "control/commands/vet.h"
 #include "control/commands/vet_affinity.h"
 #include "control/control_internal.h"
 #include "control/placement/hold.h"
-#include "trust/access_text.h"
 
 bool rename_is_free(struct draft *r, struct bytes name, const struct service *taker)
 {

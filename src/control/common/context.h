@@ -4,17 +4,17 @@
  * What every part of control decides by, and the one way in which it writes: the catalog of what there is, this host,
  * and whether it is to go on. A part's functions take what is the part's own, this, and the turn.
  */
+#include "auth/bearer.h"
+#include "auth/rolebook.h"
 #include "control/catalog/catalog.h"
 #include "control/catalog/mesh_addresses.h"
 #include "control/common/confirm.h"
 #include "control/common/counters.h"
 #include "control/common/drains.h"
 #include "control/common/hostaddr.h"
-#include "control/common/rests.h"
+#include "control/common/quarantine.h"
 #include "control/common/zones.h"
-#include "trust/bearer.h"
-#include "trust/keys.h"
-#include "trust/rolebook.h"
+#include "pki/keys.h"
 
 struct audit;
 

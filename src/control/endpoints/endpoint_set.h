@@ -12,7 +12,8 @@
 
 struct endpoint_set {                   /* a zeroed one is valid and empty */
     struct registrations registrations; /* endpoints that Kith did not start */
-    kith_time bereft_us;                /* when those of lost peers are asked again, see bereft.h */
+    kith_time
+        bereft_us; /* when those of lost peers are asked again, see orphaned_registrations.h */
     struct check_ttl roll;
     struct checkrun run;            /* checks of these */
     struct maintenance maintenance; /* what is not to be used */

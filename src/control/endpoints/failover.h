@@ -11,7 +11,7 @@
  *          each with half of that percentage as its weight, until own hosts have had FAILOVER_CALM percent free for
  *          FAILOVER_CALM_FOR
  *
- * Other clusters are never told of what is borrowed (control/bridges/exports.h), so it cannot travel in circles.
+ * Other clusters are never told of what is borrowed (control/federation/exports.h), so it cannot travel in circles.
  */
 #include "base/arena.h"
 #include "wire/effect.h"

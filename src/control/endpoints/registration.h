@@ -6,7 +6,7 @@
  * the service's instances, if there are any: the service need not be one of Kith's.
  *
  * The peer that took a registration answers for it: while that peer is neither alive nor restarting those of its
- * registrations are shown that answer themselves (bereft.h), and all are there again with it. With a TTL the registrant
+ * registrations are shown that answer themselves (orphaned_registrations.h), and all are there again with it. With a TTL the registrant
  * has to say the same again in time; else its peer deletes the row, as `deregister_endpoint` does. Saying the same
  * again writes nothing, so it costs the cluster nothing. After a start of the peer every TTL begins again.
  *

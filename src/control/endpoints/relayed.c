@@ -3,7 +3,7 @@
 #include "control/common/context.h"
 #include "control/endpoints/endpoint_set.h"
 #include "control/endpoints/remotes.h"
-#include "trust/mesh_identity.h"
+#include "pki/mesh_identity.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_REMOTES_H
 /*
  * Services of other clusters, as lookups show them: `api@eu` is row `eu/api` of table remote, which gateways write
- * (control/bridges/imports.h). They have names of their own, so what is called `api` here is never mixed with them.
+ * (control/federation/imports.h). They have names of their own, so what is called `api` here is never mixed with them.
  *
  * `@eu` itself is there, without endpoints, as long as that cluster is joined.
  *

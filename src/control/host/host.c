@@ -16,7 +16,7 @@
 #include "control/host/rendering.h"
 #include "control/host/rolling.h"
 #include "control/host/run_here.h"
-#include "control/host/sole.h"
+#include "control/host/singleton.h"
 #include "control/host/unsealing.h"
 #include "control/host/yield.h"
 #include "control/placement/hold.h"

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_LEASE_H
 /*
  * Leases, which an instance of a service with `partition: quorum` runs by: rows of table lease, one for each slot,
- * that more than half of the voters decide about (catalog/voters.h, keys/claiming.h). So two sides of a cut never run
+ * that more than half of the voters decide about (catalog/voters.h, kv/claiming.h). So two sides of a cut never run
  * one slot.
  *
  *     start   a process starts when its host was granted the lease for it, with a higher fencing number each time

@@ -1,14 +1,14 @@
 #ifndef KITH_CONTROL_MESH_TRUST_H
 #define KITH_CONTROL_MESH_TRUST_H
 /*
- * Whose certificates count in the mesh: each member tells its authority in a row of its own (trust/mesh_authority.h)
+ * Whose certificates count in the mesh: each member tells its authority in a row of its own (pki/mesh_authority.h)
  * once its mesh works, and the shell is told of those that were admitted and neither left nor were forgotten or
  * revoked. Whoever is dead may come back, and still counts.
  *
  * Nothing is derived, written or told until this host uses the mesh, and never with --insecure.
  */
 #include "control/common/context.h"
-#include "trust/mesh_authority.h"
+#include "pki/mesh_authority.h"
 
 #define MESH_TRUST_PATIENCE 5
 

@@ -1,8 +1,8 @@
 #include "control/host/rolling.h"
 
 #include "base/plant.h"
-#include "control/catalog/alike.h"
 #include "control/catalog/progress.h"
+#include "control/catalog/spec_diff.h"
 #include "control/catalog/versions.h"
 #include "control/host/checking.h"
 #include "control/host/host_order.h"

@@ -1,6 +1,6 @@
 #include "control/placement/coordinator.h"
 
-#include "control/catalog/stills.h"
+#include "control/catalog/stalled_nodes.h"
 #include "control/placement/rank.h"
 
 /* This peer knows that the others consider it dead: they decide without it, until it has risen. */

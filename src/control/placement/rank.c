@@ -5,7 +5,7 @@
 #include "control/catalog/tags.h"
 #include "control/placement/colocation.h"
 #include "control/placement/devices.h"
-#include "control/placement/fared.h"
+#include "control/placement/placement_history.h"
 #include "state/hash.h"
 
 uint32_t rank_weight(const struct member *m)

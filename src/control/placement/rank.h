@@ -37,12 +37,13 @@ struct tally_host {
     uint32_t liked;      /* tags that it prefers, and neighbours */
     bool barred;         /* it requires others */
     struct objection objection;
-    uint32_t shunned;            /* instances there that place.not_with keeps it from */
-    uint32_t met;                /* for colocation_count() alone */
-    bool no_devices;             /* it has too few for that one, */
-    int64_t cost;                /* or it would cost so much of them (fragment.h) */
-    int64_t price;               /* strategy cheap: tags_cost() */
-    uint32_t starts, bad, badly; /* strategy adaptive, see fared.h; badly: in quarters */
+    uint32_t shunned; /* instances there that place.not_with keeps it from */
+    uint32_t met;     /* for colocation_count() alone */
+    bool no_devices;  /* it has too few for that one, */
+    int64_t cost;     /* or it would cost so much of them (fragment.h) */
+    int64_t price;    /* strategy cheap: tags_cost() */
+    uint32_t starts, bad,
+        badly; /* strategy adaptive, see placement_history.h; badly: in quarters */
 };
 
 /* Counted when a slot first needs a host, which most looks at a service do not find: it walks all placements. */

@@ -1,8 +1,8 @@
 #include "control/placement/trial.h"
 
 #include "base/mem.h"
-#include "control/catalog/alike.h"
 #include "control/catalog/progress.h"
+#include "control/catalog/spec_diff.h"
 #include "control/catalog/versions.h"
 #include "control/common/context.h"
 #include "control/placement/vacancy.h"

@@ -11,7 +11,7 @@
 #include "control/endpoints/remotes.h"
 #include "control/placement/place.h"
 #include "control/requests/explain.h"
-#include "control/requests/mesh_told.h"
+#include "control/requests/mesh_report.h"
 #include "state/journal.h"
 #include "state/loads.h"
 #include "wire/frame.h"

@@ -1,9 +1,9 @@
 #include "control/requests/audit_requests.h"
 
+#include "auth/authority.h"
 #include "control/audit/audit.h"
 #include "control/common/context.h"
 #include "control/common/reply.h"
-#include "trust/authority.h"
 #include "wire/frame.h"
 #include "wire/text.h"
 

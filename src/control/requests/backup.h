@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_BACKUP_H
 #define KITH_CONTROL_BACKUP_H
 /*
- * `backup`: the registry as it is stored now, in one file, while writing goes on. The shell makes it (shell/writer.h);
+ * `backup`: the registry as it is stored now, in one file, while writing goes on. The shell makes it (daemon/writer.h);
  * here requests wait for that. Only at the daemon's own socket: the path is of the host. At most BACKUPS_MAX wait.
  */
 #include "state/turn.h"

@@ -14,7 +14,7 @@
 #include "control/requests/find_instance.h"
 #include "control/requests/jobs.h"
 #include "control/requests/lines.h"
-#include "control/requests/mesh_told.h"
+#include "control/requests/mesh_report.h"
 #include "control/requests/rollout.h"
 #include "control/scaling/scaling.h"
 #include "wire/text.h"

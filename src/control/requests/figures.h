@@ -6,7 +6,7 @@
  */
 #include "control/host/local.h"
 #include "control/requests/app_figures.h"
-#include "control/requests/mesh_told.h"
+#include "control/requests/mesh_report.h"
 #include "control/requests/reads.h"
 
 /* Services that run here come first, then others up to so many: each takes two series of the file's 500. */

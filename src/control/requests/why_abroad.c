@@ -1,11 +1,11 @@
 #include "control/requests/why_abroad.h"
 
-#include "control/bridges/bridge_rights.h"
-#include "control/bridges/bridge_state.h"
-#include "control/bridges/exports.h"
-#include "control/bridges/residency.h"
 #include "control/endpoints/endpoint_set.h"
 #include "control/endpoints/lookups.h"
+#include "control/federation/bridge_rights.h"
+#include "control/federation/bridge_state.h"
+#include "control/federation/exports.h"
+#include "control/federation/residency.h"
 
 /* What the residency rule says, and of what place the other cluster is. */
 static void say_kept(struct lines *l, const struct exports_why *why, const struct bridge *b)

@@ -7,8 +7,8 @@
  *
  * Who writes which box is decided in sealing.h.
  */
+#include "pki/sealed.h"
 #include "state/state.h"
-#include "trust/sealed.h"
 #include "wire/gen/secret.h"
 
 enum keyring_holder { KEYRING_HOST = 'h', KEYRING_LATER_KEY = 'k' };

@@ -4,10 +4,10 @@
  */
 #include "gossip/membership/admit.h"
 
+#include "auth/authority.h"
 #include "base/mem.h"
 #include "base/tree.h"
 #include "gossip/membership/hello.h"
-#include "trust/authority.h"
 
 struct key {
     struct key32 key;

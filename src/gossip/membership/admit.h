@@ -11,12 +11,12 @@
  * With `insecure` the envelope's sender is believed.
  * A good hello is answered with an admission row (on disk first), the ring's secret half for nodes, and
  * the rows of members, verdicts and admissions.
- * Every frame passes authority_sends() here; what a client's roles allow is asked next, by control/access/door.h.
+ * Every frame passes authority_sends() here; what a client's roles allow is asked next, by control/access/authorize.h.
  */
 #include "base/token_bucket.h"
 #include "gossip/common/core.h"
 #include "gossip/membership/rotated.h"
-#include "trust/certificate.h"
+#include "pki/certificate.h"
 
 /* Hellos read a second, and at once after a quiet time: of one key, and in all. A hello that is not
  * known costs 0.15 ms of signature checks, so this is at most 1.5 % of a core. */

@@ -1,7 +1,7 @@
 #include "gossip/membership/forgery.h"
 
 #include "base/mem.h"
-#include "trust/keys.h"
+#include "pki/keys.h"
 
 /* A row about which its owner is being asked. */
 struct asked {

@@ -7,7 +7,7 @@
 #include "base/token_bucket.h"
 #include "gossip/common/core.h"
 #include "gossip/membership/rotated.h"
-#include "trust/certificate.h"
+#include "pki/certificate.h"
 
 /* Keys share a bucket when their first bytes are alike: a table of fixed size, and at worst a wait. */
 #define HELLO_BUCKETS 256

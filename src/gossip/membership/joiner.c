@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "gossip/membership/seeds.h"
-#include "trust/certificate.h"
+#include "pki/certificate.h"
 
 #include <string.h>
 

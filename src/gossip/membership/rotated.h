@@ -1,15 +1,15 @@
 #ifndef KITH_GOSSIP_ROTATED_H
 #define KITH_GOSSIP_ROTATED_H
 /*
- * What this peer knows of its cluster's rotations (trust/rotation.h): all of them, the ring's latest secret, and which
+ * What this peer knows of its cluster's rotations (pki/rotation.h): all of them, the ring's latest secret, and which
  * hosts must not get that. It is kept in a local row, so it outlasts a restart and being forgotten.
  *
  * Whoever was away may not have heard yet that a host was revoked, which is often why the keys were rotated. So the
  * secret never travels without the list of those hosts.
  */
+#include "pki/rotation.h"
 #include "state/state.h"
 #include "state/turn.h"
-#include "trust/rotation.h"
 
 struct rotated {            /* a zeroed one is valid: there was no rotation */
     struct rotations chain; /* in mem */

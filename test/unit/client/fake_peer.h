@@ -1,7 +1,7 @@
 #ifndef KITH_TEST_FAKE_PEER_H
 #define KITH_TEST_FAKE_PEER_H
 /* The other end of a client's connection, in a thread of its own: answers as it was told to. */
-#include "trust/certificate.h"
+#include "pki/certificate.h"
 
 enum fake_mood {
     FAKE_ANSWERS,     /* every request with an info that repeats its payload as the name */

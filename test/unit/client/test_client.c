@@ -1,8 +1,8 @@
 #include "kith/client.h"
 
 #include "fake_peer.h"
+#include "pki/keyfile.h"
 #include "test.h"
-#include "trust/keyfile.h"
 #include "wire/frame.h"
 #include "wire/gen/client.h"
 #include "wire/gen/topic.h"

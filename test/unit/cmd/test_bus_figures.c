@@ -1,5 +1,5 @@
 /* Figures out of a server's monitoring pages, which have here what nats-server 2.9 and 2.10 have in common. */
-#include "cmd/bus_figures.h"
+#include "bus/server/bus_figures.h"
 
 #include "control/catalog/bus_series.h"
 

@@ -1,4 +1,4 @@
-#include "cmd/kith_args.h"
+#include "cmd/kith/args.h"
 
 #include "test.h"
 

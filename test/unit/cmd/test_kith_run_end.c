@@ -1,8 +1,8 @@
-/* Decisions about an end that test/unit/shell/test_procs_end.c cannot bring about from outside. */
+/* Decisions about an end that test/unit/daemon/supervise/test_procs_end.c cannot bring about from outside. */
 #include "test.h"
 
-#include "cmd/kith_run_end.h"
-#include "shell/clock.h"
+#include "os/clock.h"
+#include "runner/end.h"
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 #include "test.h"
 
-#include "cmd/kithd_flags.h"
-#include "cmd/own_addr.h"
+#include "cmd/kithd/kithd_flags.h"
+#include "cmd/kithd/own_addr.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

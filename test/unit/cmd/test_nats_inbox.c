@@ -1,4 +1,4 @@
-#include "cmd/nats_inbox.h"
+#include "bus/nats/nats_inbox.h"
 
 #include <string.h>
 

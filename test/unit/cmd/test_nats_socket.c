@@ -1,5 +1,5 @@
 /* Addresses of servers, and a connection whose other end falls silent. */
-#include "cmd/nats_socket.h"
+#include "bus/nats/nats_socket.h"
 
 #include "test.h"
 

@@ -10,7 +10,7 @@
  *     assert_true(cluster_agrees(c, 5 * KITH_SEC));
  */
 #include "gossip/gossip.h"
-#include "trust/certificate.h"
+#include "pki/certificate.h"
 
 #define CLUSTER_MAX  128
 #define CLUSTER_WAYS 3

@@ -1,10 +1,10 @@
 #include "stand.h"
 
+#include "api/consul/consul_routes.h"
+#include "api/ui/web.h"
+#include "api/v1/native_routes.h"
 #include "base/mem.h"
-#include "consul/consul_routes.h"
-#include "native/native_routes.h"
 #include "store/lookup_map.h"
-#include "web/web.h"
 
 #include "test.h"
 

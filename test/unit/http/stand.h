@@ -5,7 +5,7 @@
  * lookup file, and exchanges with the real routes on it. Two hosts, "a" (this one) at 10.0.0.1 in zone eu, and "b" at
  * 10.0.0.2.
  */
-#include "http/happenings.h"
+#include "api/model/event_feed.h"
 #include "http/messages.h"
 
 #include <jansson.h>

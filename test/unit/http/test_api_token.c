@@ -1,6 +1,6 @@
 #include "http/api_token.h"
 
-#include "store/file.h"
+#include "os/file.h"
 #include "test.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "http/directory.h"
+#include "api/model/directory.h"
 
 #include "stand.h"
 #include "store/lookup_map.h"

@@ -1,4 +1,4 @@
-#include "http/key_cache.h"
+#include "api/model/key_cache.h"
 
 #include "base/mem.h"
 #include "test.h"

@@ -1,1 +1,12 @@
-unit_modules = ['haproxy_access', 'haproxy_config', 'haproxy_steps', 'haproxy_tls', 'refusals', 'reloads', 'mesh_relay', 'requests', 'rollouts', 'steering']
+unit_modules = [
+    'haproxy_access',
+    'haproxy_config',
+    'haproxy_steps',
+    'haproxy_tls',
+    'mesh_relay',
+    'refusals',
+    'reloads',
+    'requests',
+    'rollouts',
+    'steering',
+]

@@ -1,7 +1,7 @@
 #include "mesh/rollouts.h"
 
 #include "base/rng.h"
-#include "mesh/arms.h"
+#include "mesh/canary_analysis.h"
 
 #include "test.h"
 

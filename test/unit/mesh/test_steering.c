@@ -2,7 +2,7 @@
 
 #include "balance/standing.h"
 #include "base/rng.h"
-#include "mesh/arms.h"
+#include "mesh/canary_analysis.h"
 #include "mesh/haproxy_config.h"
 #include "mesh/haproxy_marks.h"
 #include "mesh/haproxy_steps.h"

@@ -1,9 +1,9 @@
 #include "clusters.h"
 
+#include "auth/access_text.h"
 #include "base/mem.h"
-#include "control/bridges/gateways.h"
-#include "trust/access_text.h"
-#include "trust/token.h"
+#include "control/federation/gateways.h"
+#include "pki/token.h"
 #include "wire/frame.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/topic.h"

@@ -6,8 +6,8 @@
  * lost.
  */
 #include "peer/peer.h"
+#include "pki/keys.h"
 #include "state/state.h"
-#include "trust/keys.h"
 #include "wire/effect.h"
 
 #define CLUSTERS_MAX   5

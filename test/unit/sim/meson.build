@@ -1,1 +1,7 @@
-unit_modules = ['disk', 'measure', 'net', 'sim_queue', 'swim']
+unit_modules = [
+    'disk',
+    'measure',
+    'net',
+    'sim_queue',
+    'baseline/swim',
+]

@@ -7,4 +7,4 @@ state_rows_dep = declare_dependency(
 
 unit_modules = ['content', 'digest', 'hash', 'journal', 'loads', 'members', 'merge', 'restore', 'signature', 'state', 'sync', 'table', 'turn']
 unit_sources = files('pipes.c')
-unit_deps = [state_rows_dep, kith_trust_dep]
+unit_deps = [state_rows_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep]

@@ -2,9 +2,9 @@
 #include "state/signature.h"
 
 #include "base/mem.h"
+#include "pki/keys.h"
 #include "rows.h"
 #include "state/merge.h"
-#include "trust/keys.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
+#include "audit/audit_check.h"
 #include "folder.h"
+#include "os/file.h"
 #include "store/audit_files.h"
-#include "store/file.h"
-#include "trust/audit_check.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 #include "control/catalog/bus.h"
 
+#include "auth/bus_keys.h"
 #include "control/bus/bus_service.h"
 #include "control/catalog/values.h"
-#include "trust/bus_keys.h"
 #include "world.h"
 
 #include "test.h"

@@ -1,7 +1,7 @@
 #include "cluster.h"
 #include "gossip/membership/admit.h"
+#include "pki/token.h"
 #include "test.h"
-#include "trust/token.h"
 
 #include <stdio.h>
 #include <string.h>

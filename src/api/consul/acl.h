@@ -1,0 +1,72 @@
+#ifndef KITH_CONSUL_ACL_H
+#define KITH_CONSUL_ACL_H
+/*
+ * Consul's ACL API, on Kith's roles and tokens (docs/access.md). Source: Consul's API documentation, 1.15.
+ *
+ * A policy is a role that is read together with the other policies of its holder, and a role of Consul is one that
+ * includes policies. Both are called by their ID, so they can be renamed; the name is their label. A service identity
+ * is the role app:NAME, a node identity host:NAME, global-management the role admin, and the anonymous token the role
+ * anonymous. Kith's own roles can be linked by their names.
+ *
+ * Only hashes are kept, so a SecretID is told when its token is made, and to its holder. Reads are answered from the
+ * rolebook; changes go to the peer.
+ */
+#include "api/consul/consul_json.h"
+#include "http/exchange.h"
+
+#define ACL_POLICY "consul-policy:" /* and its ID: the name of the role */
+#define ACL_ROLE   "consul-role:"
+
+#define ACL_MANAGEMENT_ID   "00000000-0000-0000-0000-000000000001"
+#define ACL_MANAGEMENT_NAME "global-management"
+#define ACL_ANONYMOUS_ID    "00000000-0000-0000-0000-000000000002"
+
+/* Handlers: acl_roles.c, whose route says whether it is about policies or roles. */
+void acl_list(struct exchange *x);
+void acl_get(struct exchange *x);
+void acl_get_named(struct exchange *x);
+void acl_put(struct exchange *x); /* makes one, or with an ID changes it */
+void acl_delete(struct exchange *x);
+
+/* acl_tokens.c */
+void acl_bootstrap(struct exchange *x);
+void acl_token_list(struct exchange *x);
+void acl_token_get(struct exchange *x);
+void acl_token_self(struct exchange *x);
+void acl_token_create(struct exchange *x);
+void acl_token_update(struct exchange *x);
+void acl_token_clone(struct exchange *x);
+void acl_token_delete(struct exchange *x);
+void acl_login(struct exchange *x);
+void acl_logout(struct exchange *x);
+
+/* -- what they have in common: acl.c -- */
+
+/* False: he may not, or waits for a change; the handler returns. */
+bool acl_begin_read(struct exchange *x);
+/* The body, if he may grant; an empty object where there is none. NULL: the answer says why not. The caller's to give
+ * back. */
+json_t *acl_begin_write(struct exchange *x);
+void acl_ask(struct exchange *x, enum wire_kind kind, const void *request, exchange_answered *then);
+/* What Consul answers to a deletion. */
+void acl_answer_true(struct exchange *x, enum wire_kind kind, struct bytes payload);
+
+struct bytes acl_fresh_uuid(struct arena *mem);
+/* `kind` is ACL_POLICY or ACL_ROLE. NULL: there is none. */
+const struct role_row *acl_find(const struct rolebook *book, const char *kind, struct bytes id);
+const struct role_row *acl_find_named(const struct rolebook *book, const char *kind,
+                                      struct bytes name);
+/* ID and Name, as members of an object. */
+void acl_write_names(struct buf *out, const struct role_row *role);
+/* Whether what says where it counts, a list or one name, has this cluster. What says nothing counts everywhere. */
+bool acl_counts_here(const struct exchange *x, json_t *where);
+
+/* Policies, Roles, ServiceIdentities and NodeIdentities of a token or role, as names of roles. 0, or 1 and r->why. */
+int acl_read_links(struct exchange *x, struct consul_reader *r, json_t *body,
+                   const struct bytes **ret, uint32_t *ret_n);
+void acl_write_links(struct buf *out, const struct exchange *x, const struct bytes *names,
+                     uint32_t n);
+/* Hash, CreateIndex and ModifyIndex, which go by its times. */
+void acl_write_version(struct buf *out, int64_t made_ms, int64_t changed_ms);
+
+#endif

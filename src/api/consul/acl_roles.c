@@ -1,0 +1,196 @@
+/* Consul's policies and roles: /v1/acl/policy and /v1/acl/role. */
+#include "api/consul/acl.h"
+#include "api/consul/policy.h"
+#include "http/json.h"
+
+#include <ctype.h>
+#include <string.h>
+
+static bool is_about_policies(const struct exchange *x)
+{
+    return bytes_starts(x->target.segments[2], bytes_str("polic"));
+}
+
+static const char *kind_of(const struct exchange *x)
+{
+    return is_about_policies(x) ? ACL_POLICY : ACL_ROLE;
+}
+
+/* It was made through this API. */
+static bool is_ours(const struct exchange *x, const struct role_row *role)
+{
+    return bytes_starts(role->name, bytes_str(kind_of(x)));
+}
+
+/* ---- read ---- */
+
+static void write_one(struct buf *out, const struct exchange *x, const struct role_row *role,
+                      bool rules)
+{
+    json_open(out, '{');
+    acl_write_names(out, role);
+    json_text_of(out, "Description", role->description);
+    if (!is_about_policies(x))
+        acl_write_links(out, x, role->includes, role->includes_n);
+    else if (rules)
+        json_text_of(out, "Rules", role->source);
+    if (role->datacenters_n)
+        json_texts_of(out, "Datacenters", role->datacenters, role->datacenters_n);
+    acl_write_version(out, role->made_ms, role->changed_ms);
+    json_close(out, '}');
+}
+
+static void not_found(struct exchange *x)
+{
+    answer_error(x, 404, "not_found", "ACL not found: there is no such %s",
+                 is_about_policies(x) ? "policy" : "role");
+}
+
+static void show(struct exchange *x, const struct role_row *role)
+{
+    if (role)
+        write_one(answer_json(x), x, role, /* rules= */ true);
+    else
+        not_found(x);
+}
+
+void acl_get(struct exchange *x)
+{
+    if (acl_begin_read(x))
+        show(x, acl_find(&x->hub->rolebook, kind_of(x), x->match.args[0]));
+}
+
+void acl_get_named(struct exchange *x)
+{
+    if (acl_begin_read(x))
+        show(x, acl_find_named(&x->hub->rolebook, kind_of(x), x->match.args[0]));
+}
+
+void acl_list(struct exchange *x)
+{
+    if (!acl_begin_read(x))
+        return;
+    struct buf *out = answer_json(x);
+
+    json_open(out, '[');
+    if (is_about_policies(x))
+        write_one(out, x, rolebook_ready_made_named(bytes_str(ROLEBOOK_ADMIN)), /* rules= */ false);
+    for (const struct rolebook_entry *e = rolebook_first(&x->hub->rolebook, TABLE_ID_ROLE); e;
+         e = rolebook_next(e)) {
+        if (is_ours(x, &e->role))
+            write_one(out, x, &e->role, /* rules= */ false);
+    }
+    json_close(out, ']');
+}
+
+/* ---- changed ---- */
+
+static bool is_name(struct bytes name)
+{
+    size_t i = 0;
+
+    while (i < name.len && (isalnum(name.data[i]) || name.data[i] == '-' || name.data[i] == '_'))
+        i++;
+    return name.len && i == name.len;
+}
+
+static int read_policy(struct exchange *x, struct consul_reader *r, json_t *body,
+                       struct role_row *ret)
+{
+    json_t *where = consul_value(body, "Datacenters");
+    struct bytes *names = arena_array(r->mem, json_array_size(where), sizeof(*names));
+
+    ret->policy = true;
+    ret->datacenters = names;
+    if (where && !json_is_array(where))
+        return consul_refuse(r, "Datacenters is a list");
+    for (; ret->datacenters_n < json_array_size(where); ret->datacenters_n++) {
+        if (consul_take_text(r, json_array_get(where, ret->datacenters_n), ROLE_ROW_DATACENTERS_MAX,
+                             &names[ret->datacenters_n]))
+            return 1;
+    }
+    if (consul_take_member(r, body, "Rules", ROLE_ROW_SOURCE_MAX, &ret->source))
+        return 1;
+    const char *why = policy_read(ret, ret->source, r->mem);
+
+    if (!acl_counts_here(x, where))
+        ret->rules_n = 0;
+    return why ? consul_refuse(r, arena_printf(r->mem, "Failed to parse ACL rules: %s", why)) : 0;
+}
+
+static int read_one(struct exchange *x, struct consul_reader *r, json_t *body, struct role_row *ret)
+{
+    if (consul_take_member(r, body, "Name", ROLE_ROW_LABEL_MAX, &ret->label) ||
+        consul_take_member(r, body, "Description", ROLE_ROW_DESCRIPTION_MAX, &ret->description))
+        return 1;
+    const struct role_row *other = acl_find_named(&x->hub->rolebook, kind_of(x), ret->label);
+
+    if (!is_name(ret->label))
+        return consul_refuse(r, "Name: write up to 128 letters, digits, - and _");
+    if (other && !bytes_equal(other->name, ret->name))
+        return consul_refuse(r, arena_printf(r->mem,
+                                             "one with the name \"" BYTES_FMT "\" already exists",
+                                             BYTES_ARG(ret->label)));
+    if (is_about_policies(x))
+        return read_policy(x, r, body, ret);
+    if (json_array_size(consul_value(body, "Roles")))
+        return consul_refuse(r, "a role has policies and identities, and no other roles");
+    return acl_read_links(x, r, body, &ret->includes, &ret->includes_n);
+}
+
+/* The one that the path names, if it can be changed here. NULL: the answer says why not. */
+static const struct role_row *find_changed(struct exchange *x)
+{
+    const struct role_row *role = acl_find(&x->hub->rolebook, kind_of(x), x->match.args[0]);
+
+    if (!role)
+        not_found(x);
+    else if (!is_ours(x, role))
+        answer_error(x, 400, "bad_request",
+                     "this is Kith's role " BYTES_FMT ", which is not changed through this API",
+                     BYTES_ARG(role->name));
+    return role && is_ours(x, role) ? role : NULL;
+}
+
+/* The rolebook hears of a change before its answer comes, unless there are very many at once. */
+static void written(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct role_row *role = x->work;
+    const struct rolebook_entry *e = rolebook_find(&x->hub->rolebook, TABLE_ID_ROLE, role->name);
+
+    (void)kind;
+    (void)payload;
+    if (e) {
+        role->made_ms = e->role.made_ms;
+        role->changed_ms = e->role.changed_ms;
+    }
+    show(x, role);
+}
+
+void acl_put(struct exchange *x)
+{
+    struct consul_reader r = {.mem = &x->mem};
+    json_t *body = acl_begin_write(x);
+
+    if (body && (!x->match.args_n || find_changed(x))) {
+        struct role_row *role = x->work = arena_alloc(&x->mem, sizeof(*role));
+        struct bytes id = x->match.args_n ? x->match.args[0] : acl_fresh_uuid(&x->mem);
+
+        role->name = bytes_str(arena_printf(&x->mem, "%s" BYTES_FMT, kind_of(x), BYTES_ARG(id)));
+        if (read_one(x, &r, body, role))
+            answer_error(x, 400, "bad_request", "%s", r.why);
+        else
+            acl_ask(x, WIRE_PUT_ROLES, &(struct put_roles){.roles = role, .roles_n = 1}, written);
+    }
+    json_decref(body);
+}
+
+void acl_delete(struct exchange *x)
+{
+    json_t *body = acl_begin_write(x);
+    const struct role_row *role = body ? find_changed(x) : NULL;
+
+    if (role)
+        acl_ask(x, WIRE_DROP_ROLE, &(struct drop_role){.name = role->name}, acl_answer_true);
+    json_decref(body);
+}

@@ -1,0 +1,391 @@
+/* Consul's tokens: /v1/acl/token, bootstrap, login and logout. */
+#include "api/consul/acl.h"
+#include "api/consul/consul.h"
+#include "api/consul/consul_keys.h"
+#include "http/json.h"
+#include "http/login.h"
+#include "http/rights.h"
+#include "os/clock.h"
+#include "view/rfc3339.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define BOOTSTRAP "bootstrap" /* the name of that token */
+#define UUID_LEN  36
+
+/* ---- read ---- */
+
+/* `secret`: empty where it is not known. */
+static void write_token(struct buf *out, const struct exchange *x, const struct token_row *token,
+                        struct bytes secret)
+{
+    json_open(out, '{');
+    json_text_of(out, "AccessorID", token->accessor);
+    json_text_of(out, "SecretID", secret.len ? secret : bytes_str("<hidden>"));
+    json_text_of(out, "Description", token->description.len ? token->description : token->name);
+    acl_write_links(out, x, token->roles, token->roles_n);
+    json_bool_of(out, "Local", token->local);
+    if (token->login.len)
+        json_text_of(out, "AuthMethod", token->login);
+    if (token->expires_ms)
+        json_string_of(out, "ExpirationTime", rfc3339_text(token->expires_ms).s);
+    json_string_of(out, "CreateTime", rfc3339_text(token->made_ms).s);
+    acl_write_version(out, token->made_ms, token->changed_ms);
+    json_close(out, '}');
+}
+
+static bool is_good(const struct rolebook_entry *e)
+{
+    return e && rolebook_token_state(&e->token, clock_wall_us()) == BEARER_GOOD;
+}
+
+static bool is_anonymous(const struct exchange *x)
+{
+    return bytes_equal_str(x->match.args[0], ACL_ANONYMOUS_ID);
+}
+
+/* With what this role includes; NULL: there is none. */
+static void write_anonymous(struct buf *out, const struct exchange *x, const struct role_row *role)
+{
+    struct token_row token = {.accessor = bytes_str(ACL_ANONYMOUS_ID),
+                              .description = bytes_str("Anonymous Token"),
+                              .roles = role ? role->includes : NULL,
+                              .roles_n = role ? role->includes_n : 0};
+
+    write_token(out, x, &token, bytes_str(ROLEBOOK_ANONYMOUS));
+}
+
+static const struct role_row *anonymous_role(const struct exchange *x)
+{
+    const struct rolebook_entry *e =
+        rolebook_find(&x->hub->rolebook, TABLE_ID_ROLE, bytes_str(ROLEBOOK_ANONYMOUS));
+
+    return e ? &e->role : NULL;
+}
+
+/* The one that the path names. NULL: the answer is that there is none. */
+static const struct rolebook_entry *find(struct exchange *x)
+{
+    const struct rolebook_entry *e = rolebook_accessor(&x->hub->rolebook, x->match.args[0]);
+
+    if (is_good(e) && e->table == TABLE_ID_TOKEN)
+        return e;
+    answer_error(x, 403, "not_found", "ACL not found: no token has this AccessorID");
+    return NULL;
+}
+
+void acl_token_get(struct exchange *x)
+{
+    const struct rolebook_entry *e;
+
+    if (!acl_begin_read(x))
+        return;
+    if (is_anonymous(x))
+        write_anonymous(answer_json(x), x, anonymous_role(x));
+    else if ((e = find(x)) != NULL)
+        write_token(answer_json(x), x, &e->token, /* secret= */ (struct bytes){0});
+}
+
+/* A parameter that names a policy or a role by its ID. */
+static bool has_link(const struct exchange *x, const struct token_row *token, const char *parameter,
+                     const char *kind)
+{
+    struct bytes id = target_get(&x->target, parameter);
+    const struct role_row *role = id.len ? acl_find(&x->hub->rolebook, kind, id) : NULL;
+
+    for (uint32_t i = 0; role && i < token->roles_n; i++) {
+        if (bytes_equal(token->roles[i], role->name))
+            return true;
+    }
+    return !id.len;
+}
+
+static bool is_wanted(const struct exchange *x, const struct token_row *token)
+{
+    struct bytes method = target_get(&x->target, "authmethod");
+
+    return has_link(x, token, "policy", ACL_POLICY) && has_link(x, token, "role", ACL_ROLE) &&
+           (!method.len || bytes_equal(method, token->login));
+}
+
+void acl_token_list(struct exchange *x)
+{
+    if (!acl_begin_read(x))
+        return;
+    struct buf *out = answer_json(x);
+
+    json_open(out, '[');
+    if (is_wanted(x, &(struct token_row){0}))
+        write_anonymous(out, x, anonymous_role(x));
+    for (const struct rolebook_entry *e = rolebook_first(&x->hub->rolebook, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        if (is_good(e) && is_wanted(x, &e->token))
+            write_token(out, x, &e->token, /* secret= */ (struct bytes){0});
+    }
+    json_close(out, ']');
+}
+
+void acl_token_self(struct exchange *x)
+{
+    struct bytes admin = bytes_str(ROLEBOOK_ADMIN), secret = rights_token(x);
+    struct bearer_uuid accessor = bearer_uuid(ulid_bytes(&x->hub->self));
+    struct token_row own = {.accessor = bytes_str(accessor.s),
+                            .description = bytes_str("The token of this peer, http.token"),
+                            .roles = &admin,
+                            .roles_n = 1,
+                            .local = true};
+
+    if (x->as == EXCHANGE_HOLDER)
+        write_token(answer_json(x), x, x->hub->subject.token, secret);
+    else if (x->as == EXCHANGE_OWNER)
+        write_token(answer_json(x), x, &own, secret);
+    else if (x->hub->rolebook.anonymous)
+        write_anonymous(answer_json(x), x, anonymous_role(x));
+    else
+        consul_no_acl(x);
+}
+
+/* ---- made ---- */
+
+static void written(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    const struct bytes *secret = x->work;
+    struct token_list says;
+    struct wire_error err;
+
+    if (kind != WIRE_TOKEN_LIST || token_list_decode(&says, payload, &x->mem, &err) ||
+        !says.tokens_n)
+        answer_error(x, 500, "internal", "the peer's answer cannot be read");
+    else
+        write_token(answer_json(x), x, &says.tokens[0], secret ? *secret : (struct bytes){0});
+}
+
+/* With this secret, or without one with a fresh one. */
+static void make(struct exchange *x, struct put_token *request, struct bytes secret)
+{
+    struct bytes *kept = x->work = arena_alloc(&x->mem, sizeof(*kept));
+
+    *kept = secret.len ? secret : acl_fresh_uuid(&x->mem);
+    (void)bearer_hash_text(&request->hash, *kept, &x->hub->cluster);
+    acl_ask(x, WIRE_PUT_TOKEN, request, written);
+}
+
+static int read_uuid(struct consul_reader *r, json_t *body, const char *name, struct bytes *ret)
+{
+    struct ulid id;
+
+    if (consul_take_member(r, body, name, ROLE_ROW_LABEL_MAX, ret))
+        return 1;
+    if (ret->len && (ret->len != UUID_LEN || consul_read_uuid(*ret, &id) != 0))
+        return consul_refuse(r, "AccessorID and SecretID are UUIDs");
+    if (bytes_starts(*ret, bytes_str("00000000-0000-0000-0000-0000000000")))
+        return consul_refuse(r, "UUIDs that begin with so many zeros are reserved");
+    return 0;
+}
+
+/* RFC 3339; fractions of a second are left out. */
+static int read_time(struct consul_reader *r, json_t *value, int64_t *ret_ms)
+{
+    struct tm says = {0}, zone = {0};
+    const char *rest = json_is_string(value)
+                           ? strptime(json_string_value(value), "%Y-%m-%dT%H:%M:%S", &says)
+                           : NULL;
+
+    if (rest && *rest == '.')
+        rest += 1 + strspn(rest + 1, "0123456789");
+    rest = rest ? strptime(rest, "%z", &zone) : NULL;
+    if (!rest || *rest)
+        return consul_refuse(r, "ExpirationTime is a time such as 2027-01-31T12:00:00Z");
+    *ret_ms = ((int64_t)timegm(&says) - zone.tm_gmtoff) * 1000;
+    if (says.tm_year == 1 - 1900) /* as Go writes no time at all */
+        *ret_ms = 0;
+    else if (*ret_ms <= 0)
+        return consul_refuse(r, "ExpirationTime has passed");
+    return 0;
+}
+
+/* What can be changed later, too. */
+static int read_token(struct exchange *x, struct consul_reader *r, json_t *body,
+                      struct token_row *ret)
+{
+    return consul_take_member(r, body, "Description", TOKEN_ROW_DESCRIPTION_MAX,
+                              &ret->description) ||
+           acl_read_links(x, r, body, &ret->roles, &ret->roles_n);
+}
+
+static int read_new(struct exchange *x, struct consul_reader *r, json_t *body,
+                    struct put_token *ret, struct bytes *ret_secret)
+{
+    json_t *until = consul_value(body, "ExpirationTime");
+    uint32_t lasts_ms = 0;
+    int bad = read_token(x, r, body, &ret->token) ||
+              read_uuid(r, body, "AccessorID", &ret->token.accessor) ||
+              read_uuid(r, body, "SecretID", ret_secret) ||
+              (until && read_time(r, until, &ret->token.expires_ms));
+
+    if (!bad && consul_take_duration(r, body, "ExpirationTTL", &lasts_ms))
+        r->why = "ExpirationTTL is a time such as 1h, of 49 days at most";
+    if (ret_secret->len && bytes_equal(*ret_secret, ret->token.accessor))
+        consul_refuse(r, "the AccessorID is no secret, so the SecretID has to be another one");
+    ret->lasts_ms = lasts_ms;
+    ret->token.local = json_is_true(consul_value(body, "Local"));
+    return r->why != NULL;
+}
+
+void acl_token_create(struct exchange *x)
+{
+    struct consul_reader r = {.mem = &x->mem};
+    struct put_token request = {0};
+    struct bytes secret = {0};
+    json_t *body = acl_begin_write(x);
+
+    if (body && read_new(x, &r, body, &request, &secret))
+        answer_error(x, 400, "bad_request", "%s", r.why);
+    else if (body)
+        make(x, &request, secret);
+    json_decref(body);
+}
+
+void acl_token_clone(struct exchange *x)
+{
+    struct consul_reader r = {.mem = &x->mem};
+    json_t *body = acl_begin_write(x);
+    const struct rolebook_entry *e = body ? find(x) : NULL;
+
+    if (e) {
+        struct put_token request = {.token = e->token};
+        struct bytes description = {0};
+
+        request.token.accessor = (struct bytes){0};
+        (void)consul_take_member(&r, body, "Description", TOKEN_ROW_DESCRIPTION_MAX, &description);
+        request.token.description = description.len ? description : e->token.description;
+        if (r.why)
+            answer_error(x, 400, "bad_request", "%s", r.why);
+        else
+            make(x, &request, /* secret= */ (struct bytes){0});
+    }
+    json_decref(body);
+}
+
+static bool was_bootstrapped(const struct rolebook *book)
+{
+    const struct rolebook_entry *e = rolebook_first(book, TABLE_ID_TOKEN);
+
+    while (e && !(bytes_equal_str(e->token.name, BOOTSTRAP) && is_good(e)))
+        e = rolebook_next(e);
+    return e != NULL;
+}
+
+/* Consul gives it to whoever asks first. Here that would be any process of the host, so it takes the right to grant. */
+void acl_bootstrap(struct exchange *x)
+{
+    struct consul_reader r = {.mem = &x->mem};
+    struct bytes admin = bytes_str(ROLEBOOK_ADMIN), secret = {0};
+    struct put_token request = {
+        .token = {.name = bytes_str(BOOTSTRAP),
+                  .description = bytes_str("Bootstrap Token (Global Management)"),
+                  .roles = &admin,
+                  .roles_n = 1}};
+    json_t *body = acl_begin_write(x);
+
+    if (body && was_bootstrapped(&x->hub->rolebook))
+        answer_error(
+            x, 403, "not_allowed",
+            "Permission denied: ACL bootstrap no longer allowed: `kith token revoke " BOOTSTRAP
+            "` ends the token that it gave, and allows it again");
+    else if (body && read_uuid(&r, body, "BootstrapSecret", &secret))
+        answer_error(x, 400, "bad_request", "%s", r.why);
+    else if (body)
+        make(x, &request, secret);
+    json_decref(body);
+}
+
+/* ---- changed and ended ---- */
+
+static void anonymous_written(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    (void)kind;
+    (void)payload;
+    write_anonymous(answer_json(x), x, x->work);
+}
+
+static void update_anonymous(struct exchange *x, json_t *body, const struct token_row *token)
+{
+    const struct role_row *held = anonymous_role(x);
+    struct role_row *role = x->work = arena_alloc(&x->mem, sizeof(*role));
+
+    if (held)
+        wire_copy(&x->mem, &role_row_struct, role, held);
+    role->name = bytes_str(ROLEBOOK_ANONYMOUS);
+    role->includes = token->roles;
+    role->includes_n = token->roles_n;
+    if (json_array_size(consul_value(body, "Roles")))
+        answer_error(x, 400, "bad_request",
+                     "the anonymous token takes policies and identities, and no roles");
+    else
+        acl_ask(x, WIRE_PUT_ROLES, &(struct put_roles){.roles = role, .roles_n = 1},
+                anonymous_written);
+}
+
+void acl_token_update(struct exchange *x)
+{
+    struct consul_reader r = {.mem = &x->mem};
+    struct put_token request = {.change = true};
+    const struct rolebook_entry *e;
+    json_t *body = acl_begin_write(x);
+
+    if (!body)
+        return;
+    if (read_token(x, &r, body, &request.token)) {
+        answer_error(x, 400, "bad_request", "%s", r.why);
+    } else if (is_anonymous(x)) {
+        update_anonymous(x, body, &request.token);
+    } else if ((e = find(x)) != NULL) {
+        memcpy(request.hash.b, e->key.data, sizeof(request.hash.b));
+        request.token.name = e->token.name;
+        request.token.accessor = e->token.accessor; /* for the audit log */
+        acl_ask(x, WIRE_PUT_TOKEN, &request, written);
+    }
+    json_decref(body);
+}
+
+void acl_token_delete(struct exchange *x)
+{
+    json_t *body = acl_begin_write(x);
+
+    if (body && is_anonymous(x))
+        answer_error(x, 400, "bad_request",
+                     "the anonymous token stays: `kith role rm anonymous` ends what it says");
+    else if (body && find(x))
+        acl_ask(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){.token = x->match.args[0]},
+                acl_answer_true);
+    json_decref(body);
+}
+
+/* ---- logins ---- */
+
+void acl_login(struct exchange *x)
+{
+    struct consul_reader r = {.mem = &x->mem};
+    struct bytes method = {0}, proof = {0};
+    struct put_token request;
+    json_t *body = consul_parse(buf_bytes(&x->body), &r.why);
+
+    if (!body || consul_take_member(&r, body, "AuthMethod", ROLE_ROW_LABEL_MAX, &method) ||
+        consul_take_member(&r, body, "BearerToken", LOGIN_PROOF_MAX, &proof))
+        answer_error(x, 400, "bad_request", "%s", r.why);
+    else if (login_check(x, method, proof, &request))
+        make(x, &request, /* secret= */ (struct bytes){0});
+    json_decref(body);
+}
+
+void acl_logout(struct exchange *x)
+{
+    if (x->as == EXCHANGE_HOLDER && x->hub->subject.token->login.len)
+        acl_ask(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, acl_answer_true);
+    else
+        answer_error(x, 403, "not_allowed",
+                     "Permission denied: this token was not given by a login");
+}

@@ -1,0 +1,135 @@
+/* Consul's agent: what is registered with this peer. */
+#include "api/consul/consul.h"
+#include "api/consul/shape.h"
+#include "api/consul/wanted.h"
+#include "http/json.h"
+
+/* Writes what is of an instance, each with its ID before it. */
+typedef void own_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
+                        const struct filter *filter);
+
+struct own_list { /* while it is written */
+    own_writer *write;
+    const struct filter *filter;
+};
+
+static void write_own(struct exchange *x, const struct dir_service *s)
+{
+    const struct own_list *list = x->work;
+    struct consul_group g;
+    uint32_t at = 0;
+
+    while (consul_next(s, &at, &g)) {
+        if (ulid_equal(&g.ports->node, &x->hub->self) && !consul_is_foreign(&g))
+            list->write(&x->answer.body, x, &g, list->filter);
+    }
+}
+
+/* Of each instance that this peer answers for, and the end of the answer. */
+static void each_own(struct exchange *x, own_writer *write, const struct filter *filter)
+{
+    struct own_list *list = arena_alloc(&x->mem, sizeof(*list));
+
+    *list = (struct own_list){.write = write, .filter = filter};
+    x->work = list;
+    exchange_write(x, &x->hub->self, write_own, '}');
+}
+
+static void write_own_service(struct buf *out, struct exchange *x, const struct consul_group *g,
+                              const struct filter *filter)
+{
+    size_t from = out->len;
+    struct ulid_text text;
+
+    json_text(out, consul_id(g, &text));
+    buf_byte(out, ':');
+    size_t object = out->len;
+
+    consul_service(out, x->hub, g);
+    consul_sift(out, from, object, filter);
+}
+
+static void write_own_checks(struct buf *out, struct exchange *x, const struct consul_group *g,
+                             const struct filter *filter)
+{
+    const struct endpoint_check *checks;
+    uint32_t n = consul_checks(g, &checks, &x->mem);
+
+    for (uint32_t i = 0; i < n; i++) {
+        size_t from = out->len;
+
+        json_text(out, checks[i].id);
+        buf_byte(out, ':');
+        size_t object = out->len;
+
+        consul_service_check(out, g, &checks[i], &x->mem);
+        consul_sift(out, from, object, filter);
+    }
+}
+
+/* Checks of this host. */
+static void write_host_checks(struct buf *out, struct exchange *x, const struct filter *filter)
+{
+    const struct dir_member *m = directory_member(&x->hub->directory, &x->hub->self);
+
+    if (m && !directory_shows_node(&x->hub->directory, m->says.name))
+        return;
+    for (uint32_t i = 0; m && i < m->says.checks_n; i++) {
+        size_t from = out->len;
+
+        json_text(out, m->says.checks[i].id);
+        buf_byte(out, ':');
+        size_t object = out->len;
+
+        consul_host_check(out, &m->says, &m->says.checks[i], m->own.index);
+        consul_sift(out, from, object, filter);
+    }
+}
+
+void consul_agent_services(struct exchange *x)
+{
+    const struct filter *filter;
+
+    if (consul_check_filtered(x, consul_service_selectors, &filter))
+        return;
+    json_open(answer_json(x), '{');
+    each_own(x, write_own_service, filter);
+}
+
+/* One by its ID. */
+void consul_agent_service(struct exchange *x)
+{
+    struct directory *d = &x->hub->directory;
+
+    if (consul_check_query(x))
+        return;
+    for (const struct dir_service *s = directory_first_on(d, &x->hub->self); s;
+         s = directory_next_on(s, &x->hub->self)) {
+        struct consul_group g;
+        struct ulid_text text;
+        uint32_t at = 0;
+
+        while (consul_next(s, &at, &g)) {
+            if (!ulid_equal(&g.ports->node, &x->hub->self) ||
+                !bytes_equal(consul_id(&g, &text), x->match.args[0]))
+                continue;
+            consul_service(answer_json(x), x->hub, &g);
+            return;
+        }
+    }
+    answer_error(x, 404, "not_found", "this peer answers for no service of the ID " BYTES_FMT,
+                 BYTES_ARG(x->match.args[0]));
+}
+
+void consul_agent_checks(struct exchange *x)
+{
+    const struct filter *filter;
+
+    if (consul_check_filtered(x, consul_check_selectors, &filter))
+        return;
+    struct buf *out = answer_json(x);
+
+    json_open(out, '{');
+    write_host_checks(out, x, filter);
+    each_own(x, write_own_checks, filter);
+}

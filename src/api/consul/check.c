@@ -1,0 +1,145 @@
+/* Consul's agent: checks of this host and of services that are registered here, and maintenance. */
+#include "api/consul/body.h"
+#include "api/consul/consul.h"
+#include "wire/text.h"
+
+static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    (void)kind;
+    (void)payload;
+    answer_text(x, "text/plain; charset=utf-8", "");
+}
+
+/* ---- how they do ---- */
+
+/* 0, or 1: the answer is that there is no check of the ID that the path names. */
+static int find_check(struct exchange *x, struct bytes *ret)
+{
+    *ret = x->match.args[0];
+    if (ret->len <= REPORT_ENDPOINT_CHECK_MAX)
+        return 0;
+    answer_error(x, 404, "not_found", "this peer knows no check of such an ID");
+    return 1;
+}
+
+static void ask(struct exchange *x, const struct report_endpoint *request)
+{
+    struct buf question = {0};
+
+    report_endpoint_encode(&question, request);
+    exchange_ask(x, WIRE_REPORT_ENDPOINT, question, done);
+}
+
+static void report(struct exchange *x, enum endpoint_health health)
+{
+    struct report_endpoint request = {
+        .health = health,
+        .output = wire_text_clip(target_get(&x->target, "note"), REPORT_ENDPOINT_OUTPUT_MAX)};
+
+    if (find_check(x, &request.check) == 0)
+        ask(x, &request);
+}
+
+void consul_check_pass(struct exchange *x)
+{
+    report(x, ENDPOINT_HEALTH_PASSING);
+}
+
+void consul_check_warn(struct exchange *x)
+{
+    report(x, ENDPOINT_HEALTH_WARNING);
+}
+
+void consul_check_fail(struct exchange *x)
+{
+    report(x, ENDPOINT_HEALTH_CRITICAL);
+}
+
+void consul_check_update(struct exchange *x)
+{
+    struct report_endpoint request;
+    struct bytes check;
+    const char *why;
+
+    if (find_check(x, &check))
+        return;
+    if (consul_read_report(&request, buf_bytes(&x->body), &x->mem, &why)) {
+        answer_error(x, 400, "bad_request", "%s", why);
+        return;
+    }
+    request.check = check;
+    ask(x, &request);
+}
+
+/* ---- coming and going ---- */
+
+void consul_check_register(struct exchange *x)
+{
+    struct check_endpoint request;
+    struct buf question = {0};
+    const char *why;
+
+    if (consul_read_check(&request, buf_bytes(&x->body), &x->mem, &why)) {
+        answer_error(x, 400, "bad_request", "%s", why);
+        return;
+    }
+    check_endpoint_encode(&question, &request);
+    exchange_ask(x, WIRE_CHECK_ENDPOINT, question, done);
+}
+
+void consul_check_deregister(struct exchange *x)
+{
+    struct check_endpoint request = {0};
+    struct buf question = {0};
+
+    if (find_check(x, &request.check))
+        return;
+    check_endpoint_encode(&question, &request);
+    exchange_ask(x, WIRE_CHECK_ENDPOINT, question, done);
+}
+
+/* ---- maintenance ---- */
+
+/* As Go reads it. Not 0: it is neither. */
+static int read_truth(struct bytes text, bool *ret)
+{
+    static const char *const words[] = {"0", "f", "F", "false", "FALSE", "False",
+                                        "1", "t", "T", "true",  "TRUE",  "True"};
+
+    for (unsigned i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (!bytes_equal_str(text, words[i]))
+            continue;
+        *ret = i >= 6;
+        return 0;
+    }
+    return 1;
+}
+
+static void maintain(struct exchange *x, struct bytes name)
+{
+    struct maintain request = {
+        .name = name,
+        .reason = wire_text_clip(target_get(&x->target, "reason"), MAINTAIN_REASON_MAX)};
+    struct buf question = {0};
+
+    if (read_truth(target_get(&x->target, "enable"), &request.on) != 0) {
+        answer_error(x, 400, "bad_request", "enable: write true or false");
+        return;
+    }
+    if (name.len > MAINTAIN_NAME_MAX) {
+        answer_error(x, 404, "not_found", "there is no service of such an ID");
+        return;
+    }
+    maintain_encode(&question, &request);
+    exchange_ask(x, WIRE_MAINTAIN, question, done);
+}
+
+void consul_agent_maintenance(struct exchange *x)
+{
+    maintain(x, (struct bytes){0});
+}
+
+void consul_service_maintenance(struct exchange *x)
+{
+    maintain(x, x->match.args[0]);
+}

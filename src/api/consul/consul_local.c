@@ -1,0 +1,202 @@
+#include "api/consul/consul_local.h"
+#include "api/consul/wanted.h"
+
+#include "api/consul/consul.h"
+#include "http/json.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <sys/sysinfo.h>
+#include <sys/utsname.h>
+#include <time.h>
+
+/* ---- the members as a service ---- */
+
+const struct dir_service *consul_itself(struct exchange *x)
+{
+    struct directory *d = &x->hub->directory;
+    struct dir_service *s = arena_alloc(&x->mem, sizeof(*s));
+    const char *colon = strrchr(x->hub->address, ':');
+    struct lookup_endpoint *list;
+    uint32_t n = 0;
+    uint64_t port = 0;
+
+    (void)read_number(bytes_str(colon ? colon + 1 : ""), &port);
+    for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m))
+        n++;
+    list = arena_array(&x->mem, n, sizeof(*list));
+    *s = (struct dir_service){
+        .name = bytes_str(CONSUL_ITSELF), .index = d->nodes.index, .directory = d};
+    for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
+        if (m->says.state == MEMBER_STATE_LEFT)
+            continue;
+        list[s->says.endpoints_n++] = (struct lookup_endpoint){
+            .instance = m->says.id,
+            .node = m->says.id,
+            .node_name = m->says.name,
+            .addr = m->says.host,
+            .port = (uint16_t)port,
+            .weight = 1,
+            .own_tags = true,
+            .registration = bytes_str(CONSUL_ITSELF),
+            .health = m->says.state == MEMBER_STATE_DEAD ? ENDPOINT_HEALTH_CRITICAL
+                                                         : ENDPOINT_HEALTH_PASSING};
+    }
+    s->says.endpoints = list;
+    return s;
+}
+
+/* ---- how they do ---- */
+
+struct sum { /* of those that are asked for */
+    uint32_t n;
+    enum endpoint_health worst;
+};
+
+static void write_one(struct exchange *x, const struct consul_group *g)
+{
+    struct buf *out = &x->answer.body;
+    const struct endpoint_check *checks;
+    uint32_t n = consul_checks(g, &checks, &x->mem);
+
+    json_open(out, '{');
+    json_string_of(out, "AggregatedStatus", endpoint_health_name(g->ports->health));
+    json_name(out, "Service");
+    consul_service(out, x->hub, g);
+    json_name(out, "Checks");
+    json_open(out, '[');
+    for (uint32_t i = 0; i < n; i++)
+        consul_service_check(out, g, &checks[i], &x->mem);
+    json_close(out, ']');
+    json_close(out, '}');
+}
+
+/* Of this peer, by name or by ID. */
+static struct sum sum_up(struct exchange *x, bool by_id)
+{
+    struct directory *d = &x->hub->directory;
+    struct sum sum = {.worst = ENDPOINT_HEALTH_PASSING};
+
+    for (const struct dir_service *s = directory_first_on(d, &x->hub->self); s;
+         s = directory_next_on(s, &x->hub->self)) {
+        struct consul_group g;
+        struct ulid_text text;
+        uint32_t at = 0;
+
+        if (!by_id && !bytes_equal(s->name, x->match.args[0]))
+            continue;
+        while (consul_next(s, &at, &g)) {
+            if (!ulid_equal(&g.ports->node, &x->hub->self) || consul_is_foreign(&g) ||
+                (by_id && !bytes_equal(consul_id(&g, &text), x->match.args[0])))
+                continue;
+            write_one(x, &g);
+            sum.n++;
+            sum.worst = g.ports->health > sum.worst ? g.ports->health : sum.worst;
+        }
+    }
+    return sum;
+}
+
+static void show_health(struct exchange *x, bool by_id)
+{
+    static const unsigned statuses[] = {[ENDPOINT_HEALTH_PASSING] = 200,
+                                        [ENDPOINT_HEALTH_WARNING] = 429,
+                                        [ENDPOINT_HEALTH_CRITICAL] = 503};
+
+    if (consul_check_place(x))
+        return;
+    struct buf *out = answer_json(x);
+
+    if (!by_id)
+        json_open(out, '[');
+    struct sum sum = sum_up(x, by_id);
+
+    if (!by_id)
+        json_close(out, ']');
+    if (!sum.n)
+        answer_error(x, 404, "not_found", "%s " BYTES_FMT " is not at this peer",
+                     by_id ? "ServiceId" : "ServiceName", BYTES_ARG(x->match.args[0]));
+    else if (bytes_equal_str(target_get(&x->target, "format"), "text"))
+        answer_text(x, "text/plain; charset=utf-8", endpoint_health_name(sum.worst));
+    if (sum.n)
+        x->answer.status = statuses[sum.worst];
+}
+
+void consul_health_by_name(struct exchange *x)
+{
+    show_health(x, /* by_id= */ false);
+}
+
+void consul_health_by_id(struct exchange *x)
+{
+    show_health(x, /* by_id= */ true);
+}
+
+/* ---- the host ---- */
+
+static void write_memory(struct buf *out, const struct sysinfo *s)
+{
+    uint64_t unit = s->mem_unit, total = s->totalram * unit, left = s->freeram * unit;
+
+    json_name(out, "Memory");
+    json_open(out, '{');
+    json_unsigned_of(out, "total", total);
+    json_unsigned_of(out, "available", left + s->bufferram * unit);
+    json_unsigned_of(out, "used", total - left);
+    json_unsigned_of(out, "usedPercent", total ? (total - left) * 100 / total : 0);
+    json_unsigned_of(out, "free", left);
+    json_close(out, '}');
+}
+
+static void write_disk(struct buf *out)
+{
+    struct statvfs v;
+
+    json_name(out, "Disk");
+    if (statvfs("/", &v) != 0) {
+        buf_str(out, "null");
+        return;
+    }
+    uint64_t total = (uint64_t)v.f_blocks * v.f_frsize, left = (uint64_t)v.f_bavail * v.f_frsize;
+
+    json_open(out, '{');
+    json_string_of(out, "path", "/");
+    json_unsigned_of(out, "total", total);
+    json_unsigned_of(out, "free", left);
+    json_unsigned_of(out, "used", total - left);
+    json_unsigned_of(out, "usedPercent", total ? (total - left) * 100 / total : 0);
+    json_close(out, '}');
+}
+
+void consul_agent_host(struct exchange *x)
+{
+    struct sysinfo s = {0};
+    struct utsname u = {0};
+    time_t now = time(NULL);
+
+    (void)sysinfo(&s);
+    (void)uname(&u);
+    struct buf *out = answer_json(x);
+
+    json_open(out, '{');
+    write_memory(out, &s);
+    json_name(out, "CPU");
+    buf_str(out, "[]");
+    json_name(out, "Host");
+    json_open(out, '{');
+    json_string_of(out, "hostname", u.nodename);
+    json_unsigned_of(out, "uptime", (uint64_t)s.uptime);
+    json_unsigned_of(out, "bootTime", (uint64_t)(now - s.uptime));
+    json_unsigned_of(out, "procs", s.procs);
+    json_string_of(out, "os", "linux");
+    json_string_of(out, "kernelVersion", u.release);
+    json_string_of(out, "kernelArch", u.machine);
+    json_close(out, '}');
+    write_disk(out);
+    json_name(out, "CollectionTime");
+    json_number(out, (int64_t)now * 1000000000);
+    json_name(out, "Errors");
+    buf_str(out, "null");
+    json_close(out, '}');
+}

@@ -1,0 +1,340 @@
+/* Consul's key-value store: /v1/kv/KEY. Reads are answered from the key cache, changes go to the peer. */
+#include "api/consul/abroad.h"
+#include "api/consul/consul.h"
+#include "api/consul/consul_keys.h"
+#include "api/consul/shape.h"
+#include "http/json.h"
+#include "http/rights.h"
+#include "wire/gen/bridge.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- shown ---- */
+
+void consul_key(struct buf *out, const struct key_info *k, bool value)
+{
+    json_open(out, '{');
+    json_unsigned_of(out, "LockIndex", k->locks);
+    json_text_of(out, "Key", k->key);
+    json_unsigned_of(out, "Flags", k->flags);
+    json_base64_of(out, "Value", value ? k->value : (struct bytes){0});
+    if (!ulid_is_zero(&k->session))
+        consul_node_id(out, "Session", &k->session);
+    json_unsigned_of(out, "CreateIndex", k->created);
+    json_unsigned_of(out, "ModifyIndex", k->index);
+    json_close(out, '}');
+}
+
+/* The answer is that there is nothing; it can be waited for. */
+static void not_there(struct exchange *x, const struct resource *about)
+{
+    answer_error(x, 404, "not_found", "there is no such key");
+    x->answer.about = about;
+}
+
+static void raw(struct exchange *x, const struct key_info *k)
+{
+    answer_text(x, "application/octet-stream", "");
+    buf_append(&x->answer.body, k->value.data, k->value.len);
+}
+
+static void get_one(struct exchange *x)
+{
+    struct key_cache *s = &x->hub->key_cache;
+    struct bytes name = x->match.args[0];
+
+    if (!rights_need(x, ACCESS_RIGHT_READ, authority_one(OBJECT_KIND_KEY, name)) ||
+        exchange_blocks(x, key_cache_key_resource(s, name)))
+        return;
+    const struct key_info *k = key_cache_find(s, name);
+
+    if (!k) {
+        not_there(x, key_cache_key_resource(s, name));
+    } else if (target_flag(&x->target, "raw")) {
+        raw(x, k);
+    } else {
+        struct buf *out = answer_json(x);
+
+        json_open(out, '[');
+        consul_key(out, k, /* value= */ true);
+        json_close(out, ']');
+    }
+}
+
+/* The first from `k` on that he has this right on. */
+static const struct key_info *shown_from(struct exchange *x, const struct key_info *k,
+                                         enum access_right right)
+{
+    while (k && !rights_show(x, right, OBJECT_KIND_KEY, k->key))
+        k = key_cache_next(&x->hub->key_cache, k, x->match.args[0]);
+    return k;
+}
+
+static void get_tree(struct exchange *x)
+{
+    struct key_cache *s = &x->hub->key_cache;
+    struct bytes prefix = x->match.args[0];
+    struct resource *about = key_cache_view_resource(s, KEY_CACHE_TREE, prefix, (struct bytes){0});
+
+    if (exchange_blocks(x, about))
+        return;
+    const struct key_info *k = shown_from(x, key_cache_first(s, prefix), ACCESS_RIGHT_READ);
+
+    if (!k) {
+        not_there(x, about);
+        return;
+    }
+    struct buf *out = answer_json(x);
+
+    json_open(out, '[');
+    for (; k; k = shown_from(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_READ))
+        consul_key(out, k, /* value= */ true);
+    json_close(out, ']');
+}
+
+static void get_names(struct exchange *x)
+{
+    struct key_cache *s = &x->hub->key_cache;
+    struct bytes prefix = x->match.args[0], separator = target_get(&x->target, "separator");
+    struct resource *about = key_cache_view_resource(s, KEY_CACHE_NAMES, prefix, separator);
+
+    if (exchange_blocks(x, about))
+        return;
+    const struct key_info *k = shown_from(x, key_cache_first(s, prefix), ACCESS_RIGHT_SEE);
+    struct bytes last = {0};
+
+    if (!k) {
+        not_there(x, about);
+        return;
+    }
+    struct buf *out = answer_json(x);
+
+    json_open(out, '[');
+    for (; k; k = shown_from(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_SEE)) {
+        struct bytes name = key_cache_fold(k->key, prefix, separator);
+
+        if (!bytes_equal(name, last))
+            json_text(out, name);
+        last = name;
+    }
+    json_close(out, ']');
+}
+
+/* ---- asked of the proposer ---- */
+
+static int compare_keys(const void *a, const void *b)
+{
+    const struct key_info *x = a, *y = b;
+
+    return bytes_compare(x->key, y->key);
+}
+
+static void write_read(struct exchange *x, const struct key_info *keys, uint32_t n)
+{
+    struct bytes prefix = x->match.args[0], separator = target_get(&x->target, "separator");
+    bool names = target_has(&x->target, "keys");
+    struct buf *out = answer_json(x);
+    struct bytes last = {0};
+
+    json_open(out, '[');
+    for (uint32_t i = 0; i < n; i++) {
+        struct bytes name = key_cache_fold(keys[i].key, prefix, separator);
+
+        if (!names)
+            consul_key(out, &keys[i], /* value= */ true);
+        else if (!bytes_equal(name, last))
+            json_text(out, name);
+        last = name;
+    }
+    json_close(out, ']');
+}
+
+static void got(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct keys_changed answer;
+    bool many = target_has(&x->target, "recurse") || target_has(&x->target, "keys");
+
+    if (consul_keys_answer(x, kind, payload, &answer))
+        return;
+    if (answer.errors_n) { /* there are more than an answer holds */
+        answer_error(x, 500, "too_many", BYTES_FMT, BYTES_ARG(answer.errors[0].text));
+        return;
+    }
+    if (answer.results_n == 0) {
+        not_there(x, x->answer.about);
+        return;
+    }
+    if (!many && target_flag(&x->target, "raw")) {
+        raw(x, &answer.results[0]);
+        return;
+    }
+    struct key_info *keys = arena_array(&x->mem, answer.results_n, sizeof(*keys));
+
+    memcpy(keys, answer.results, answer.results_n * sizeof(*keys));
+    qsort(keys, answer.results_n, sizeof(*keys), compare_keys);
+    write_read(x, keys, answer.results_n);
+}
+
+/* As a majority of the members has it. The index is of what was here when they were asked: what is here later has
+ * another, so a client that waits with it misses nothing. */
+static void get_consistent(struct exchange *x)
+{
+    struct key_cache *s = &x->hub->key_cache;
+    struct bytes name = x->match.args[0], separator = target_get(&x->target, "separator");
+    struct key_op op = {.kind = KEY_OP_KIND_GET_TREE, .key = name};
+    struct resource *about;
+
+    if (target_has(&x->target, "keys")) {
+        about = key_cache_view_resource(s, KEY_CACHE_NAMES, name, separator);
+    } else if (target_has(&x->target, "recurse")) {
+        about = key_cache_view_resource(s, KEY_CACHE_TREE, name, (struct bytes){0});
+    } else {
+        op.kind = KEY_OP_KIND_GET_OR_EMPTY;
+        about = key_cache_key_resource(s, name);
+    }
+    if (!exchange_blocks(x, about))
+        consul_keys_ask(x, &op, 1, got);
+}
+
+/* Of another cluster, as it is there now: it is not waited for. */
+static void get_abroad(struct exchange *x, struct bytes cluster, bool many)
+{
+    struct read_abroad request = {.name = cluster, .key = x->match.args[0], .tree = many};
+    struct buf question = {0};
+
+    if (request.key.len > READ_ABROAD_KEY_MAX) {
+        not_there(x, /* about= */ NULL);
+        return;
+    }
+    read_abroad_encode(&question, &request);
+    exchange_ask(x, WIRE_READ_ABROAD, question, got);
+}
+
+void consul_kv_get(struct exchange *x)
+{
+    bool many = target_has(&x->target, "recurse") || target_has(&x->target, "keys");
+    struct bytes cluster = consul_wanted_cluster(x);
+
+    if (cluster.len && cluster.len <= READ_ABROAD_NAME_MAX && (many || x->match.args[0].len) &&
+        consul_knows_cluster(x, cluster)) {
+        get_abroad(x, cluster, many);
+        return;
+    }
+    if (consul_check_keys(x))
+        return;
+    if (x->match.args[0].len == 0 && !many)
+        answer_error(x, 400, "bad_request", "Missing key name");
+    else if (target_flag(&x->target, "consistent"))
+        get_consistent(x);
+    else if (target_has(&x->target, "keys"))
+        get_names(x);
+    else if (target_has(&x->target, "recurse"))
+        get_tree(x);
+    else
+        get_one(x);
+}
+
+/* ---- changes ---- */
+
+static void changed(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct keys_changed answer;
+
+    if (consul_keys_answer(x, kind, payload, &answer))
+        return;
+    if (answer.errors_n && answer.errors[0].no_session) {
+        answer_error(x, 500, "not_found", "invalid session: there is none of this ID");
+        return;
+    }
+    buf_str(answer_json(x), answer.done ? "true" : "false");
+    exchange_catch_up(x, answer.told);
+}
+
+/* 0, or 1: the answer is an error. */
+static int read_session(struct exchange *x, const char *name, struct ulid *ret)
+{
+    if (consul_read_uuid(target_get(&x->target, name), ret) == 0)
+        return 0;
+    answer_error(x, 400, "bad_request", "%s: write the ID of a session", name);
+    return 1;
+}
+
+static int read_index(struct exchange *x, struct key_op *op, enum key_op_kind kind)
+{
+    if (!target_has(&x->target, "cas"))
+        return 0;
+    op->kind = kind;
+    if (target_number(&x->target, "cas", &op->index) == 0)
+        return 0;
+    answer_error(x, 400, "bad_request", "cas: write the ModifyIndex of the key, or 0");
+    return 1;
+}
+
+static int read_put(struct exchange *x, struct key_op *op)
+{
+    const struct target *t = &x->target;
+    int bad = read_index(x, op, KEY_OP_KIND_CAS);
+
+    if (!bad && target_has(t, "flags") && target_number(t, "flags", &op->flags) != 0) {
+        answer_error(x, 400, "bad_request", "flags: write a number");
+        bad = 1;
+    }
+    if (!bad && target_has(t, "cas") + target_has(t, "acquire") + target_has(t, "release") > 1) {
+        answer_error(x, 400, "bad_request", "only one of cas, acquire and release can be done");
+        bad = 1;
+    }
+    if (!bad && target_has(t, "acquire")) {
+        op->kind = KEY_OP_KIND_LOCK;
+        bad = read_session(x, "acquire", &op->session);
+    }
+    if (!bad && target_has(t, "release")) {
+        op->kind = KEY_OP_KIND_UNLOCK;
+        bad = read_session(x, "release", &op->session);
+    }
+    return bad;
+}
+
+/* Keys of another cluster are changed there. True: it is one, and the answer says so. */
+static bool is_abroad(struct exchange *x)
+{
+    struct bytes cluster = consul_wanted_cluster(x);
+
+    if (!cluster.len || !consul_knows_cluster(x, cluster))
+        return false;
+    answer_error(x, 403, "not_allowed", "keys of " BYTES_FMT " are changed there alone",
+                 BYTES_ARG(cluster));
+    return true;
+}
+
+void consul_kv_put(struct exchange *x)
+{
+    struct key_op op = {
+        .kind = KEY_OP_KIND_SET, .key = x->match.args[0], .value = buf_bytes(&x->body)};
+
+    if (is_abroad(x) || consul_check_keys(x) || read_put(x, &op))
+        return;
+    if (op.value.len > KEY_OP_VALUE_MAX)
+        answer_error(x, 413, "too_large", "a value has %u KiB at most", KEY_OP_VALUE_MAX / 1024);
+    else
+        consul_keys_ask(x, &op, 1, changed);
+}
+
+void consul_kv_delete(struct exchange *x)
+{
+    struct key_op op = {.kind = KEY_OP_KIND_DELETE, .key = x->match.args[0]};
+
+    if (is_abroad(x) || consul_check_keys(x) || read_index(x, &op, KEY_OP_KIND_DELETE_CAS))
+        return;
+    if (!op.key.len && !target_has(&x->target, "recurse")) {
+        answer_error(x, 400, "bad_request", "Missing key name");
+        return;
+    }
+    if (target_has(&x->target, "recurse") && op.kind == KEY_OP_KIND_DELETE_CAS) {
+        answer_error(x, 400, "bad_request", "Conflicting flags: cas and recurse");
+        return;
+    }
+    if (target_has(&x->target, "recurse"))
+        op.kind = KEY_OP_KIND_DELETE_TREE;
+    consul_keys_ask(x, &op, 1, changed);
+}

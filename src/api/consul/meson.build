@@ -1,0 +1,48 @@
+# Consul's API for discovery and keys.
+kith_api_consul_sources = files(
+    'abroad.c',
+    'absent.c',
+    'acl.c',
+    'acl_roles.c',
+    'acl_tokens.c',
+    'agent.c',
+    'body.c',
+    'catalog.c',
+    'check.c',
+    'consul_event.c',
+    'consul_json.c',
+    'consul_keys.c',
+    'consul_local.c',
+    'consul_routes.c',
+    'filter.c',
+    'filter_match.c',
+    'foreign.c',
+    'keys_body.c',
+    'kv.c',
+    'member.c',
+    'monitor.c',
+    'plan_body.c',
+    'policy.c',
+    'query.c',
+    'query_body.c',
+    'self.c',
+    'session.c',
+    'shape.c',
+    'state.c',
+    'traits.c',
+    'txn.c',
+    'wanted.c',
+    'write.c',
+)
+kith_api_consul_deps = [
+    kith_base_dep, kith_http_dep, kith_os_dep, kith_query_dep, kith_store_dep, kith_view_dep, kith_wire_dep, jansson,
+]
+kith_api_consul = static_library(
+    'kith_api_consul',
+    kith_api_consul_sources,
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    dependencies: kith_api_consul_deps,
+)
+kith_api_consul_dep = declare_dependency(link_with: kith_api_consul, include_directories: kith_inc, dependencies: kith_api_consul_deps)

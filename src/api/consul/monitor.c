@@ -1,0 +1,71 @@
+/* Consul's agent/monitor: what happens, a line each, for as long as the client listens. `kith events` has the same. */
+#include "api/consul/consul.h"
+#include "http/http_stream.h"
+#include "http/json.h"
+
+#include <jansson.h>
+#include <string.h>
+
+static struct bytes member(const json_t *event, const char *name)
+{
+    json_t *value = json_object_get(event, name);
+
+    return bytes_of(json_string_value(value), json_string_length(value));
+}
+
+static void write_line(struct buf *out, const json_t *event)
+{
+    buf_printf(out, BYTES_FMT " [INFO]  " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(member(event, "at")),
+               BYTES_ARG(member(event, "what")), BYTES_ARG(member(event, "subject")));
+    if (member(event, "text").len)
+        buf_printf(out, " " BYTES_FMT, BYTES_ARG(member(event, "text")));
+}
+
+/* As Consul's own logs in JSON have it. */
+static void write_object(struct buf *out, const json_t *event)
+{
+    struct buf text = {0}, object = {0};
+
+    buf_printf(&text, BYTES_FMT " " BYTES_FMT, BYTES_ARG(member(event, "subject")),
+               BYTES_ARG(member(event, "text")));
+    json_open(&object, '{');
+    json_string_of(&object, "@level", "info");
+    json_text_of(&object, "@message", buf_bytes(&text));
+    json_text_of(&object, "@module", member(event, "what"));
+    json_text_of(&object, "@timestamp", member(event, "at"));
+    json_close(&object, '}');
+    buf_append(out, object.data, object.len);
+    buf_deinit(&object);
+    buf_deinit(&text);
+}
+
+static void tell(struct exchange *x, const struct http_stream_message *m, struct buf *out)
+{
+    if (strcmp(m->name, "happened") != 0)
+        return;
+    json_t *event = json_loadb((const char *)m->json.data, m->json.len, 0, NULL);
+
+    if (target_flag(&x->target, "logjson"))
+        write_object(out, event);
+    else
+        write_line(out, event);
+    buf_byte(out, '\n');
+    json_decref(event);
+}
+
+void consul_agent_monitor(struct exchange *x)
+{
+    static const char *const levels[] = {"", "trace", "debug", "info"};
+    struct bytes level = target_get(&x->target, "loglevel");
+
+    for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
+        if (!bytes_equal_str(level, levels[i]))
+            continue;
+        x->stream = http_stream_of_happenings(x->hub);
+        x->tells = tell;
+        x->state = EXCHANGE_STREAMING;
+        return;
+    }
+    answer_error(x, 400, "bad_request",
+                 "loglevel: write info, debug or trace: what happens has one level, info");
+}

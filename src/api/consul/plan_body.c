@@ -1,0 +1,211 @@
+#include "api/consul/plan_body.h"
+
+#include <string.h>
+
+static bool is_given(const json_t *value)
+{
+    return value && !(json_is_string(value) && json_string_length(value) == 0) &&
+           !(json_is_array(value) && json_array_size(value) == 0);
+}
+
+/* ---- what it runs ---- */
+
+static int take_target(struct consul_reader *r, json_t *check, struct check_plan *plan)
+{
+    static const struct {
+        const char *name;
+        enum run_kind kind;
+    } kinds[] = {{"HTTP", RUN_KIND_HTTP},
+                 {"TCP", RUN_KIND_TCP},
+                 {"GRPC", RUN_KIND_GRPC},
+                 {"AliasService", RUN_KIND_ALIAS}};
+
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        json_t *value = consul_value(check, kinds[i].name);
+
+        if (!is_given(value))
+            continue;
+        if (plan->kind)
+            return consul_refuse(r, "a check is one of HTTP, TCP, GRPC, Args, AliasService or TTL");
+        plan->kind = kinds[i].kind;
+        if (consul_take_text(r, value, CHECK_PLAN_TARGET_MAX, &plan->target))
+            return 1;
+    }
+    return 0;
+}
+
+static int take_alias(struct consul_reader *r, json_t *check, struct check_plan *plan)
+{
+    json_t *node = consul_value(check, "AliasNode");
+
+    if (!is_given(node))
+        return 0;
+    if (plan->kind && plan->kind != RUN_KIND_ALIAS)
+        return consul_refuse(r, "AliasNode goes with AliasService");
+    plan->kind = RUN_KIND_ALIAS;
+    return consul_take_text(r, node, CHECK_PLAN_NODE_MAX, &plan->node);
+}
+
+static int take_argv(struct consul_reader *r, json_t *list, struct check_plan *plan)
+{
+    size_t n = json_array_size(list);
+    struct bytes *argv = arena_array(r->mem, n, sizeof(*argv));
+
+    if (!json_is_array(list) || n > CHECK_PLAN_ARGV_MAX_ITEMS)
+        return consul_refuse(r, "Args is a list of up to 64 texts");
+    for (size_t i = 0; i < n; i++) {
+        if (consul_take_text(r, json_array_get(list, i), CHECK_PLAN_ARGV_MAX, &argv[i]))
+            return 1;
+    }
+    plan->argv = argv;
+    plan->argv_n = (uint32_t)n;
+    return 0;
+}
+
+/* "Script" is a line for a shell. */
+static int take_script(struct consul_reader *r, json_t *check, struct check_plan *plan)
+{
+    json_t *args = consul_value(check, "Args"), *script = consul_value(check, "Script");
+    struct bytes *line;
+
+    if (!is_given(args))
+        args = consul_value(check, "ScriptArgs");
+    if (!is_given(args) && !is_given(script))
+        return 0;
+    if (plan->kind)
+        return consul_refuse(r, "a check is one of HTTP, TCP, GRPC, Args, AliasService or TTL");
+    plan->kind = RUN_KIND_SCRIPT;
+    if (is_given(args))
+        return take_argv(r, args, plan);
+    line = arena_array(r->mem, 3, sizeof(*line));
+    line[0] = bytes_str("/bin/sh");
+    line[1] = bytes_str("-c");
+    plan->argv = line;
+    plan->argv_n = 3;
+    return consul_take_text(r, script, CHECK_PLAN_ARGV_MAX, &line[2]);
+}
+
+/* ---- what goes with it ---- */
+
+static bool has_line_end(struct bytes text)
+{
+    return text.len && (memchr(text.data, '\n', text.len) || memchr(text.data, '\r', text.len));
+}
+
+/* One for each value: {"Accept": ["a", "b"]}. */
+static int take_headers(struct consul_reader *r, json_t *object, struct check_plan *plan)
+{
+    struct pair *headers = arena_array(r->mem, CHECK_PLAN_HEADERS_MAX_ITEMS, sizeof(*headers));
+    const char *name;
+    json_t *values;
+
+    if (!json_is_object(object))
+        return consul_refuse(r, "Header is an object of lists of texts");
+    plan->headers = headers;
+    json_object_foreach(object, name, values)
+    {
+        size_t n = json_is_array(values) ? json_array_size(values) : 1;
+
+        for (size_t i = 0; i < n; i++) {
+            struct pair *h = &headers[plan->headers_n];
+
+            if (plan->headers_n == CHECK_PLAN_HEADERS_MAX_ITEMS)
+                return consul_refuse(r, "a check has up to 16 headers");
+            h->key = arena_bytes(r->mem, bytes_str(name));
+            if (h->key.len == 0 || h->key.len > PAIR_KEY_MAX || strpbrk(name, "\r\n: ") ||
+                consul_take_text(r, json_is_array(values) ? json_array_get(values, i) : values,
+                                 PAIR_VALUE_MAX, &h->value) ||
+                has_line_end(h->value))
+                return consul_refuse(r, "a header of a check is a name and a text of one line");
+            plan->headers_n++;
+        }
+    }
+    return 0;
+}
+
+static int take_bool(struct consul_reader *r, json_t *check, const char *name, bool *ret)
+{
+    json_t *value = consul_value(check, name);
+
+    if (value && !json_is_boolean(value))
+        return consul_refuse(r, "TLSSkipVerify and GRPCUseTLS are true or false");
+    *ret = json_is_true(value);
+    return 0;
+}
+
+static int take_count(struct consul_reader *r, json_t *check, const char *name, uint32_t *ret)
+{
+    uint64_t n = 0;
+
+    if (consul_take_unsigned(r, check, name, &n))
+        return 1;
+    *ret = (uint32_t)(n < UINT32_MAX ? n : UINT32_MAX);
+    return 0;
+}
+
+static int take_request(struct consul_reader *r, json_t *check, struct check_plan *plan)
+{
+    json_t *header = consul_value(check, "Header");
+
+    if (header && take_headers(r, header, plan))
+        return 1;
+    if (consul_take_member(r, check, "Method", CHECK_PLAN_METHOD_MAX, &plan->method) ||
+        consul_take_member(r, check, "Body", CHECK_PLAN_BODY_MAX, &plan->body))
+        return 1;
+    for (size_t i = 0; i < plan->method.len; i++) {
+        if (plan->method.data[i] < 'A' || plan->method.data[i] > 'Z')
+            return consul_refuse(r, "Method is one of HTTP's, such as GET or POST");
+    }
+    return 0;
+}
+
+/* It stands in a URL later. */
+static int take_server_name(struct consul_reader *r, json_t *check, struct check_plan *plan)
+{
+    if (consul_take_member(r, check, "TLSServerName", CHECK_PLAN_SERVER_NAME_MAX,
+                           &plan->server_name))
+        return 1;
+    for (size_t i = 0; i < plan->server_name.len; i++) {
+        uint8_t c = plan->server_name.data[i];
+
+        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') &&
+            c != '-' && c != '.' && c != '_')
+            return consul_refuse(r, "TLSServerName is a host name, such as db.example.com");
+    }
+    return 0;
+}
+
+static int refuse_others(struct consul_reader *r, json_t *check)
+{
+    static const char *const others[] = {"UDP", "DockerContainerID", "H2PING", "OSService"};
+
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+        if (is_given(consul_value(check, others[i])))
+            return consul_refuse(r, "checks are HTTP, TCP, GRPC, Args, AliasService or TTL here; "
+                                    "UDP, H2PING, Docker and OSService are not taken");
+    }
+    return 0;
+}
+
+int consul_take_plan(struct consul_reader *r, json_t *check, const struct check_plan **ret)
+{
+    struct check_plan *plan = arena_alloc(r->mem, sizeof(*plan));
+
+    *ret = NULL;
+    if (refuse_others(r, check) || take_target(r, check, plan) || take_alias(r, check, plan) ||
+        take_script(r, check, plan))
+        return 1;
+    if (!plan->kind)
+        return 0;
+    if (consul_take_duration(r, check, "Interval", &plan->every_ms) ||
+        consul_take_duration(r, check, "Timeout", &plan->timeout_ms) ||
+        take_bool(r, check, "TLSSkipVerify", &plan->unverified) ||
+        take_bool(r, check, "GRPCUseTLS", &plan->tls) || take_server_name(r, check, plan) ||
+        take_count(r, check, "SuccessBeforePassing", &plan->pass) ||
+        take_count(r, check, "FailuresBeforeCritical", &plan->fail) || take_request(r, check, plan))
+        return 1;
+    if (!plan->every_ms && plan->kind != RUN_KIND_ALIAS)
+        return consul_refuse(r, "a check that is run needs an Interval, such as 10s");
+    *ret = plan;
+    return 0;
+}

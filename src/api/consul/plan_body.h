@@ -1,0 +1,13 @@
+#ifndef KITH_CONSUL_PLAN_BODY_H
+#define KITH_CONSUL_PLAN_BODY_H
+/*
+ * Of a check that Consul's clients register: what this peer is to run for it. Source: Consul's documentation of checks,
+ * 1.15: HTTP, TCP, GRPC, Args (Script, ScriptArgs), AliasNode and AliasService, with what goes with each.
+ */
+#include "api/consul/consul_json.h"
+#include "wire/wire.h"
+
+/* In the reader's mem; *ret stays NULL when there is nothing to run: it is a check with a TTL, or none. 0 or 1. */
+int consul_take_plan(struct consul_reader *r, json_t *check, const struct check_plan **ret);
+
+#endif

@@ -1,0 +1,270 @@
+#include "api/consul/policy.h"
+
+#include <ctype.h>
+#include <jansson.h>
+#include <string.h>
+
+#define DEPTH_MAX 8 /* a policy needs six, as JSON with lists */
+
+struct reader {
+    const char *at, *end;
+    unsigned line;
+    const char *why; /* the first thing that is wrong */
+    struct role_row *role;
+    struct arena *mem;
+};
+
+/* ---- HCL, into what the same policy is in JSON ---- */
+
+static json_t *refuse(struct reader *r, const char *what)
+{
+    if (!r->why)
+        r->why = arena_printf(r->mem, "line %u: %s", r->line, what);
+    return NULL;
+}
+
+static bool begins(const struct reader *r, const char *text)
+{
+    return bytes_starts(bytes_of(r->at, (size_t)(r->end - r->at)), bytes_str(text));
+}
+
+static void skip_to(struct reader *r, const char *end)
+{
+    for (; r->at < r->end && !begins(r, end); r->at++)
+        r->line += *r->at == '\n';
+}
+
+/* The next character that counts; 0: there is none. */
+static char peek(struct reader *r)
+{
+    while (r->at < r->end) {
+        if (begins(r, "#") || begins(r, "//")) {
+            skip_to(r, "\n");
+        } else if (begins(r, "/*")) {
+            r->at += 2;
+            skip_to(r, "*/");
+            if (r->at == r->end)
+                refuse(r, "a comment does not end");
+            else
+                r->at += 2;
+        } else if (isspace((unsigned char)*r->at)) {
+            r->line += *r->at++ == '\n';
+        } else {
+            return *r->at;
+        }
+    }
+    return 0;
+}
+
+static bool take(struct reader *r, char c)
+{
+    bool there = peek(r) == c;
+
+    r->at += there;
+    return there;
+}
+
+/* A name, or a text in quotes, whose escapes are JSON's. */
+static json_t *read_word(struct reader *r)
+{
+    bool quoted = take(r, '"');
+    const char *from = r->at;
+
+    while (quoted && r->at < r->end && *r->at != '"')
+        r->at += *r->at == '\\' && r->at + 1 < r->end ? 2 : 1;
+    while (!quoted && r->at < r->end &&
+           (isalnum((unsigned char)*r->at) || *r->at == '_' || *r->at == '-'))
+        r->at++;
+    if (!quoted)
+        return r->at > from ? json_stringn(from, (size_t)(r->at - from))
+                            : refuse(r, "a name, or a text in quotes, is expected");
+    json_t *text = r->at < r->end ? json_loadb(from - 1, (size_t)(++r->at - from) + 1,
+                                               JSON_DECODE_ANY, /* error= */ NULL)
+                                  : NULL;
+
+    return text ? text : refuse(r, "a text in quotes does not end, or has a wrong escape");
+}
+
+static json_t *read_body(struct reader *r, char end, unsigned depth);
+
+static json_t *read_value(struct reader *r, unsigned depth) /* NOLINT(misc-no-recursion): bounded */
+{
+    if (depth > DEPTH_MAX)
+        return refuse(r, "this is nested too deeply");
+    if (take(r, '{'))
+        return read_body(r, '}', depth + 1);
+    if (!take(r, '['))
+        return peek(r) == '"' ? read_word(r) : refuse(r, "a text in quotes is expected");
+    json_t *list = json_array();
+
+    while (!r->why && !take(r, ']')) {
+        json_array_append_new(list, read_value(r, depth + 1));
+        (void)take(r, ',');
+    }
+    return list;
+}
+
+/* `a "b" { ... }` is {"a": {"b": ...}}. */
+static json_t *read_item(struct reader *r, unsigned depth) /* NOLINT(misc-no-recursion): bounded */
+{
+    json_t *name = depth > DEPTH_MAX ? refuse(r, "this is nested too deeply") : read_word(r);
+    json_t *item = json_object();
+
+    if (name && (take(r, '=') || peek(r) == '{'))
+        json_object_set_new(item, json_string_value(name), read_value(r, depth));
+    else if (name)
+        json_object_set_new(item, json_string_value(name), read_item(r, depth + 1));
+    json_decref(name);
+    return item;
+}
+
+/* As a list, since names come more than once. */
+static json_t *read_body(struct reader *r, char end,
+                         unsigned depth) /* NOLINT(misc-no-recursion): bounded */
+{
+    json_t *items = json_array();
+
+    while (!r->why && (end ? !take(r, end) : peek(r) || r->at < r->end)) {
+        json_array_append_new(items, peek(r) ? read_item(r, depth) : refuse(r, "a } is missing"));
+        (void)take(r, ',');
+    }
+    return items;
+}
+
+/* ---- rules ---- */
+
+struct resource {
+    const char *name;
+    enum object_kind kind; /* any: Kith has no such thing */
+    bool labels;
+    enum access_right read, write;
+};
+
+#define RESOURCE(name, kind, labels, read, write)                                                  \
+    {                                                                                              \
+        name, OBJECT_KIND_##kind, labels, ACCESS_RIGHT_##read, ACCESS_RIGHT_##write                \
+    }
+
+static const struct resource resources[] = {
+    RESOURCE("key", KEY, true, READ, WRITE),        RESOURCE("service", SERVICE, true, SEE, WRITE),
+    RESOURCE("node", NODE, true, SEE, WRITE),       RESOURCE("agent", AGENT, true, READ, RUN),
+    RESOURCE("session", SESSION, true, SEE, WRITE), RESOURCE("query", QUERY, true, SEE, WRITE),
+    RESOURCE("event", EVENT, true, READ, WRITE),    RESOURCE("acl", ACCESS, false, READ, GRANT),
+    RESOURCE("operator", CLUSTER, false, SEE, RUN), RESOURCE("keyring", ANY, false, SEE, SEE),
+    RESOURCE("mesh", ANY, false, SEE, SEE),         RESOURCE("peering", ANY, false, SEE, SEE),
+};
+
+/* What the rules that are being read are about. */
+struct scope {
+    struct reader *reader;
+    const struct resource *resource;
+    struct access_object on;
+    unsigned said; /* policies of the present label */
+};
+
+typedef void member_reader(struct scope *s, const char *name, json_t *value);
+
+static void complain(struct scope *s, const char *what, const char *name)
+{
+    if (!s->reader->why)
+        s->reader->why = arena_printf(s->reader->mem, "%.80s: %s", name, what);
+}
+
+/* Of an object, or of each object of a list. */
+static void each_member(struct scope *s, const char *of, json_t *value,
+                        member_reader *read, /* NOLINT(misc-no-recursion): bounded */
+                        unsigned depth)
+{
+    const char *name;
+    json_t *member;
+    size_t i;
+
+    if (json_is_array(value) && depth < DEPTH_MAX) {
+        json_array_foreach(value, i, member) each_member(s, of, member, read, depth + 1);
+    } else if (json_is_object(value)) {
+        json_object_foreach(value, name, member) read(s, name, member);
+    } else {
+        complain(s, "a block is expected, such as key_prefix \"shop/\" { policy = \"read\" }", of);
+    }
+}
+
+static void add_rule(struct scope *s, json_t *value)
+{
+    const char *says = json_is_string(value) ? json_string_value(value) : "";
+    struct role_row *role = s->reader->role;
+    struct access_rule rule = {.on = s->on};
+
+    if (strcmp(says, "write") == 0)
+        rule.may = s->resource->write;
+    else if (strcmp(says, "read") == 0 ||
+             (strcmp(says, "list") == 0 && s->on.kind == OBJECT_KIND_KEY))
+        rule.may = s->resource->read;
+    else if (strcmp(says, "deny") != 0)
+        complain(s, "a policy is \"read\", \"write\" or \"deny\", or for keys \"list\"",
+                 s->resource->name);
+    if (role->rules_n == ROLE_ROW_RULES_MAX_ITEMS)
+        complain(s, "a policy has 256 rules at most", s->resource->name);
+    else if (s->on.kind != OBJECT_KIND_ANY)
+        ((struct access_rule *)(uintptr_t)role->rules)[role->rules_n++] = rule;
+    s->said++;
+}
+
+static void read_attribute(struct scope *s, const char *name, json_t *value)
+{
+    if (strcmp(name, "policy") == 0)
+        add_rule(s, value);
+    else if (strcmp(name, "intentions") != 0 || s->on.kind != OBJECT_KIND_SERVICE)
+        complain(s, "a rule has no such attribute: write policy = \"read\"", name);
+}
+
+static void read_label(struct scope *s, const char *label, json_t *value)
+{
+    s->on.name = arena_bytes(s->reader->mem, bytes_str(label));
+    s->said = 0;
+    if (s->on.name.len > ACCESS_OBJECT_NAME_MAX)
+        complain(s, "a name has 256 bytes at most", s->resource->name);
+    each_member(s, s->resource->name, value, read_attribute, 0);
+    if (!s->said)
+        complain(s, "the rule has no policy", s->resource->name);
+}
+
+static void read_resource(struct scope *s, const char *name, json_t *value)
+{
+    for (size_t i = 0; i < sizeof(resources) / sizeof(resources[0]); i++) {
+        const struct resource *r = s->resource = &resources[i];
+        size_t len = strlen(r->name);
+
+        if (strncmp(name, r->name, len) != 0 ||
+            (name[len] && !(r->labels && strcmp(name + len, "_prefix") == 0)))
+            continue;
+        s->on = (struct access_object){.kind = r->kind, .prefix = name[len] || !r->labels};
+        if (r->labels)
+            each_member(s, name, value, read_label, 0);
+        else
+            add_rule(s, value);
+        return;
+    }
+    complain(s,
+             "there is no such resource: there are key, service, node, agent, session, query and "
+             "event, also with _prefix, and acl and operator",
+             name);
+}
+
+const char *policy_read(struct role_row *ret, struct bytes text, struct arena *mem)
+{
+    const char *from = text.len ? (const char *)text.data : "";
+    struct reader r = {.at = from, .end = from + text.len, .line = 1, .role = ret, .mem = mem};
+    json_error_t error;
+    json_t *all;
+
+    ret->rules = arena_array(mem, ROLE_ROW_RULES_MAX_ITEMS, sizeof(*ret->rules));
+    ret->rules_n = 0;
+    if (peek(&r) != '{')
+        all = read_body(&r, /* end= */ 0, 0);
+    else if (!(all = json_loadb(from, text.len, JSON_REJECT_DUPLICATES, &error)))
+        r.why = arena_printf(mem, "line %d: %s", error.line, error.text);
+    if (!r.why)
+        each_member(&(struct scope){.reader = &r}, "the policy", all, read_resource, 0);
+    json_decref(all);
+    return r.why;
+}

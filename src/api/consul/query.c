@@ -1,0 +1,334 @@
+/* Consul's prepared queries: /v1/query. The peer has them, and is asked; what they find is read from the directory. */
+#include "query/query.h"
+#include "api/consul/consul.h"
+#include "api/consul/consul_keys.h"
+#include "api/consul/query_body.h"
+#include "api/consul/shape.h"
+#include "api/consul/wanted.h"
+#include "http/json.h"
+
+#include <stdlib.h>
+
+/* ---- shown ---- */
+
+static void write_ttl(struct buf *out, const struct prepared_query *q)
+{
+    json_name(out, "DNS");
+    json_open(out, '{');
+    if (q->ttl_ms)
+        consul_span(out, "TTL", q->ttl_ms);
+    else
+        json_string_of(out, "TTL", "");
+    json_close(out, '}');
+}
+
+static void write_failover(struct buf *out, const struct prepared_query *q)
+{
+    json_name(out, "Failover");
+    json_open(out, '{');
+    json_unsigned_of(out, "NearestN", q->nearest_n);
+    json_texts_of(out, "Datacenters", q->datacenters, q->datacenters_n);
+    json_name(out, "Targets");
+    json_open(out, '[');
+    for (uint32_t i = 0; i < q->failover_n; i++) {
+        json_open(out, '{');
+        json_text_of(out, "Service", q->failover[i]);
+        json_close(out, '}');
+    }
+    json_close(out, ']');
+    json_close(out, '}');
+}
+
+static void write_service(struct buf *out, const struct prepared_query *q)
+{
+    json_name(out, "Service");
+    json_open(out, '{');
+    json_text_of(out, "Service", q->service);
+    write_failover(out, q);
+    json_bool_of(out, "OnlyPassing", q->only_passing);
+    json_string_of(out, "Near", q->near ? "_agent" : "");
+    json_texts_of(out, "Tags", q->tags, q->tags_n);
+    json_pairs_of(out, "NodeMeta", q->node_meta, q->node_meta_n);
+    json_pairs_of(out, "ServiceMeta", q->service_meta, q->service_meta_n);
+    json_close(out, '}');
+}
+
+static void write_query(struct buf *out, const struct prepared_query *q)
+{
+    json_open(out, '{');
+    consul_node_id(out, "ID", &q->id);
+    json_text_of(out, "Name", q->name);
+    json_string_of(out, "Session", "");
+    json_string_of(out, "Token", "");
+    json_name(out, "Template");
+    json_open(out, '{');
+    json_string_of(out, "Type", q->template ? "name_prefix_match" : "");
+    json_text_of(out, "Regexp", q->regexp);
+    json_bool_of(out, "RemoveEmptyTags", q->remove_empty);
+    json_close(out, '}');
+    write_service(out, q);
+    write_ttl(out, q);
+    json_close(out, '}');
+}
+
+/* ---- asking the peer ---- */
+
+/* 0, or 1: the answer is an error. */
+static int read_list(struct exchange *x, enum wire_kind kind, struct bytes payload,
+                     struct query_list *ret)
+{
+    struct wire_error err;
+
+    if (kind == WIRE_QUERY_LIST && query_list_decode(ret, payload, &x->mem, &err) == 0)
+        return 0;
+    answer_error(x, 500, "internal", "the peer's answer cannot be read");
+    return 1;
+}
+
+static void ask(struct exchange *x, const struct get_queries *request, exchange_answered *answered)
+{
+    struct buf question = {0};
+
+    get_queries_encode(&question, request);
+    exchange_ask(x, WIRE_GET_QUERIES, question, answered);
+}
+
+static void list(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct query_list all;
+
+    if (read_list(x, kind, payload, &all))
+        return;
+    if (x->match.args_n && !all.queries_n) {
+        answer_error(x, 404, "not_found", "Query not found");
+        return;
+    }
+    struct buf *out = answer_json(x);
+
+    json_open(out, '[');
+    for (uint32_t i = 0; i < all.queries_n; i++)
+        write_query(out, &all.queries[i]);
+    json_close(out, ']');
+}
+
+void consul_query_list(struct exchange *x)
+{
+    if (!consul_check_place(x))
+        ask(x, &(struct get_queries){0}, list);
+}
+
+/* 0, or 1: the answer is an error. */
+static int read_id(struct exchange *x, struct ulid *ret)
+{
+    if (consul_check_place(x))
+        return 1;
+    if (consul_read_uuid(x->match.args[0], ret) == 0 && !ulid_is_zero(ret))
+        return 0;
+    answer_error(x, 400, "bad_request", "the ID of a query is a UUID");
+    return 1;
+}
+
+void consul_query_get(struct exchange *x)
+{
+    struct get_queries request = {0};
+
+    if (!read_id(x, &request.id))
+        ask(x, &request, list);
+}
+
+/* ---- changes ---- */
+
+static void put(struct exchange *x, const struct ulid *id, exchange_answered *answered)
+{
+    struct put_query request;
+    struct buf question = {0};
+    const char *why;
+
+    if (consul_read_query(&request.query, buf_bytes(&x->body), &x->mem, &why)) {
+        answer_error(x, 400, "bad_request", "%s", why);
+        return;
+    }
+    request.query.id = *id;
+    put_query_encode(&question, &request);
+    exchange_ask(x, WIRE_PUT_QUERY, question, answered);
+}
+
+static void created(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct query_list one;
+
+    if (read_list(x, kind, payload, &one) || !one.queries_n)
+        return;
+    struct buf *out = answer_json(x);
+
+    json_open(out, '{');
+    consul_node_id(out, "ID", &one.queries[0].id);
+    json_close(out, '}');
+}
+
+static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct query_list none;
+
+    if (!read_list(x, kind, payload, &none))
+        answer_text(x, "text/plain; charset=utf-8", "");
+}
+
+void consul_query_create(struct exchange *x)
+{
+    if (!consul_check_place(x))
+        put(x, &(struct ulid){0}, created);
+}
+
+void consul_query_update(struct exchange *x)
+{
+    struct ulid id;
+
+    if (!read_id(x, &id))
+        put(x, &id, done);
+}
+
+void consul_query_delete(struct exchange *x)
+{
+    struct drop_query request;
+    struct buf question = {0};
+
+    if (read_id(x, &request.id))
+        return;
+    drop_query_encode(&question, &request);
+    exchange_ask(x, WIRE_DROP_QUERY, question, done);
+}
+
+/* ---- executing ---- */
+
+/* Clients look for an index also where nothing is found; nobody can wait with it. */
+static void add_index(struct exchange *x)
+{
+    x->answer.about = &x->hub->directory.nodes;
+    x->answer.fleeting = true;
+}
+
+/* By ID or name, as it is for that name. 0, or 1: the answer is an error. */
+static int read_wanted(struct exchange *x, enum wire_kind kind, struct bytes payload,
+                       struct prepared_query *ret)
+{
+    struct query_list found;
+
+    if (read_list(x, kind, payload, &found))
+        return 1;
+    if (found.queries_n == 0) {
+        answer_error(x, 404, "not_found", "Query not found");
+        add_index(x);
+        return 1;
+    }
+    *ret = query_for(&found.queries[0], x->match.args[0], &x->mem);
+    return 0;
+}
+
+static void ask_wanted(struct exchange *x, exchange_answered *answered)
+{
+    struct get_queries request = {0};
+
+    if (consul_check_query(x))
+        return;
+    if (consul_read_uuid(x->match.args[0], &request.id) != 0)
+        request.name = x->match.args[0];
+    if (request.name.len > GET_QUERIES_NAME_MAX)
+        answer_error(x, 404, "not_found", "Query not found");
+    else
+        ask(x, &request, answered);
+}
+
+static void shuffle(struct consul_group *groups, uint32_t n)
+{
+    for (uint32_t i = n; i > 1; i--) {
+        uint32_t other = arc4random_uniform(i);
+        struct consul_group last = groups[i - 1];
+
+        groups[i - 1] = groups[other];
+        groups[other] = last;
+    }
+}
+
+/* What it finds of one service; in the exchange's mem. */
+static uint32_t find(struct exchange *x, const struct prepared_query *q, struct bytes service,
+                     struct consul_group **ret)
+{
+    const struct dir_service *s = directory_service(&x->hub->directory, service);
+    struct consul_group g;
+    uint32_t n = 0, at = 0;
+
+    if (!s)
+        return 0;
+    *ret = arena_array(&x->mem, s->says.endpoints_n, sizeof(**ret));
+    while (consul_next(s, &at, &g)) {
+        struct lookup_member node = consul_node_of(x->hub, &g);
+
+        if (query_wants(q, &s->says, g.ports, &node))
+            (*ret)[n++] = g;
+    }
+    return n;
+}
+
+static void execute(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct prepared_query q;
+    struct consul_group *groups = NULL;
+    uint32_t failovers = 0;
+    uint64_t limit = 0;
+
+    if (read_wanted(x, kind, payload, &q))
+        return;
+    struct bytes service = q.service;
+    uint32_t n = find(x, &q, service, &groups);
+
+    while (n == 0 && failovers < q.failover_n) {
+        service = q.failover[failovers++];
+        n = find(x, &q, service, &groups);
+    }
+    if (q.near || target_has(&x->target, "near"))
+        consul_sort_near(groups, n);
+    else
+        shuffle(groups, n);
+    if (target_number(&x->target, "limit", &limit) == 0 && limit && limit < n)
+        n = (uint32_t)limit;
+    struct buf *out = answer_json(x);
+
+    add_index(x);
+    json_open(out, '{');
+    json_text_of(out, "Service", service);
+    json_name(out, "Nodes");
+    json_open(out, '[');
+    for (uint32_t i = 0; i < n; i++)
+        consul_health_entry(out, x, &groups[i], /* filter= */ NULL);
+    json_close(out, ']');
+    write_ttl(out, &q);
+    json_string_of(out, "Datacenter", x->hub->datacenter);
+    json_unsigned_of(out, "Failovers", failovers);
+    json_close(out, '}');
+}
+
+void consul_query_execute(struct exchange *x)
+{
+    x->unsifted = true; /* as in Consul: whoever may see the service may find it so */
+    ask_wanted(x, execute);
+}
+
+static void explain(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct prepared_query q;
+
+    if (read_wanted(x, kind, payload, &q))
+        return;
+    struct buf *out = answer_json(x);
+
+    json_open(out, '{');
+    json_name(out, "Query");
+    write_query(out, &q);
+    json_close(out, '}');
+}
+
+void consul_query_explain(struct exchange *x)
+{
+    ask_wanted(x, explain);
+}

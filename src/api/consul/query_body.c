@@ -1,0 +1,179 @@
+#include "api/consul/query_body.h"
+
+#include "api/consul/consul_json.h"
+#include "query/query.h"
+
+#include <string.h>
+
+static bool is_given(const json_t *value)
+{
+    return value && !json_is_false(value) &&
+           !(json_is_string(value) && !json_string_length(value)) &&
+           !(json_is_array(value) && !json_array_size(value));
+}
+
+static int take_texts(struct consul_reader *r, json_t *object, const char *name, size_t max,
+                      const struct bytes **ret, uint32_t *ret_n)
+{
+    json_t *list = consul_value(object, name);
+    size_t n = json_array_size(list);
+
+    if (!list)
+        return 0;
+    if (!json_is_array(list) || n > PREPARED_QUERY_TAGS_MAX_ITEMS)
+        return consul_refuse(r, "Tags and Datacenters are lists of up to 16 texts");
+    struct bytes *texts = arena_array(r->mem, n, sizeof(*texts));
+
+    for (size_t i = 0; i < n; i++) {
+        if (consul_take_text(r, json_array_get(list, i), max, &texts[i]))
+            return 1;
+    }
+    *ret = texts;
+    *ret_n = (uint32_t)n;
+    return 0;
+}
+
+static int take_pairs(struct consul_reader *r, json_t *object, const char *name,
+                      const struct pair **ret, uint32_t *ret_n)
+{
+    json_t *from = consul_value(object, name), *value;
+    const char *key;
+
+    if (!from)
+        return 0;
+    if (!json_is_object(from) || json_object_size(from) > PREPARED_QUERY_NODE_META_MAX_ITEMS)
+        return consul_refuse(r, "NodeMeta and ServiceMeta are objects of up to 16 texts");
+    struct pair *pairs = arena_array(r->mem, json_object_size(from), sizeof(*pairs));
+
+    json_object_foreach(from, key, value)
+    {
+        struct pair *p = &pairs[*ret_n];
+
+        p->key = arena_bytes(r->mem, bytes_str(key));
+        if (!p->key.len || p->key.len > PAIR_KEY_MAX ||
+            consul_take_text(r, value, PAIR_VALUE_MAX, &p->value))
+            return consul_refuse(r, "a name of NodeMeta or ServiceMeta is too long, or empty");
+        ++*ret_n;
+    }
+    *ret = pairs;
+    return 0;
+}
+
+/* {"Targets": [{"Service": "other"}]}: Kith's own, beside Consul's other datacentres. */
+static int take_targets(struct consul_reader *r, json_t *failover, struct prepared_query *ret)
+{
+    json_t *list = consul_value(failover, "Targets");
+    size_t n = json_array_size(list);
+    struct bytes *services = arena_array(r->mem, n, sizeof(*services));
+
+    if (n > PREPARED_QUERY_FAILOVER_MAX_ITEMS)
+        return consul_refuse(r, "Failover has up to 16 Targets");
+    for (size_t i = 0; i < n; i++) {
+        json_t *target = json_array_get(list, i);
+
+        if (!consul_value(target, "Service"))
+            return consul_refuse(r, "a Target of Failover names a Service here");
+        if (consul_take_member(r, target, "Service", PREPARED_QUERY_FAILOVER_MAX, &services[i]))
+            return 1;
+    }
+    ret->failover = services;
+    ret->failover_n = (uint32_t)n;
+    return 0;
+}
+
+static int take_failover(struct consul_reader *r, json_t *service, struct prepared_query *ret)
+{
+    json_t *failover = consul_value(service, "Failover");
+    uint64_t nearest = 0;
+
+    if (!failover)
+        return 0;
+    if (consul_take_unsigned(r, failover, "NearestN", &nearest) ||
+        take_texts(r, failover, "Datacenters", PREPARED_QUERY_DATACENTERS_MAX, &ret->datacenters,
+                   &ret->datacenters_n) ||
+        take_targets(r, failover, ret))
+        return 1;
+    ret->nearest_n = (uint32_t)(nearest < UINT32_MAX ? nearest : UINT32_MAX);
+    return 0;
+}
+
+static int take_near(struct consul_reader *r, json_t *service, struct prepared_query *ret)
+{
+    struct bytes near = {0};
+
+    if (consul_take_member(r, service, "Near", 64, &near))
+        return 1;
+    if (near.len && !bytes_equal_str(near, "_agent") && !bytes_equal_str(near, "_ip"))
+        return consul_refuse(r, "Near is _agent here: distances from other nodes are not known");
+    ret->near = near.len > 0;
+    return 0;
+}
+
+static int take_service(struct consul_reader *r, json_t *query, struct prepared_query *ret)
+{
+    json_t *service = consul_value(query, "Service");
+
+    if (!json_is_object(service))
+        return consul_refuse(r, "a query has a Service: {\"Service\": \"NAME\"}");
+    if (is_given(consul_value(service, "Connect")) ||
+        is_given(consul_value(service, "IgnoreCheckIDs")))
+        return consul_refuse(r, "Connect and IgnoreCheckIDs are not taken in queries");
+    ret->only_passing = json_is_true(consul_value(service, "OnlyPassing"));
+    if (consul_take_member(r, service, "Service", PREPARED_QUERY_SERVICE_MAX, &ret->service) ||
+        take_texts(r, service, "Tags", PREPARED_QUERY_TAGS_MAX, &ret->tags, &ret->tags_n) ||
+        take_pairs(r, service, "NodeMeta", &ret->node_meta, &ret->node_meta_n) ||
+        take_pairs(r, service, "ServiceMeta", &ret->service_meta, &ret->service_meta_n) ||
+        take_near(r, service, ret) || take_failover(r, service, ret))
+        return 1;
+    return ret->service.len ? 0 : consul_refuse(r, "a query has a Service with a name");
+}
+
+static int take_template(struct consul_reader *r, json_t *query, struct prepared_query *ret)
+{
+    json_t *template = consul_value(query, "Template");
+    struct bytes type = {0};
+
+    if (!template)
+        return 0;
+    if (consul_take_member(r, template, "Type", 64, &type) ||
+        consul_take_member(r, template, "Regexp", PREPARED_QUERY_REGEXP_MAX, &ret->regexp))
+        return 1;
+    if (type.len && !bytes_equal_str(type, "name_prefix_match"))
+        return consul_refuse(r, "the Type of a Template is name_prefix_match");
+    ret->template = type.len > 0;
+    ret->remove_empty = json_is_true(consul_value(template, "RemoveEmptyTags"));
+    return 0;
+}
+
+static int take_query(struct consul_reader *r, json_t *query, struct prepared_query *ret)
+{
+    json_t *dns = consul_value(query, "DNS");
+
+    if (is_given(consul_value(query, "Session")))
+        return consul_refuse(r, "a query stays until it is deleted: Session is not taken");
+    if (consul_take_member(r, query, "Name", PREPARED_QUERY_NAME_MAX, &ret->name) ||
+        take_service(r, query, ret) || take_template(r, query, ret) ||
+        (dns && consul_take_duration(r, dns, "TTL", &ret->ttl_ms)))
+        return 1;
+    if (ret->name.len && memchr(ret->name.data, '/', ret->name.len))
+        return consul_refuse(r, "a Name has no /");
+    const char *fault = query_fault(ret, r->mem);
+
+    return fault ? consul_refuse(r, fault) : 0;
+}
+
+int consul_read_query(struct prepared_query *ret, struct bytes body, struct arena *mem,
+                      const char **why)
+{
+    struct consul_reader r = {.mem = mem};
+    json_t *json = consul_parse(body, why);
+
+    *ret = (struct prepared_query){0};
+    if (!json)
+        return 1;
+    int bad = take_query(&r, json, ret);
+
+    json_decref(json);
+    *why = r.why;
+    return bad;
+}

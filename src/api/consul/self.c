@@ -1,0 +1,236 @@
+/* Consul's agent and status: this peer, and whom it knows. */
+#include "api/consul/consul.h"
+#include "api/consul/shape.h"
+#include "api/consul/wanted.h"
+#include "http/json.h"
+
+#include <string.h>
+#include <sys/utsname.h>
+
+#define SERF_ALIVE  1
+#define SERF_LEFT   3
+#define SERF_FAILED 4
+
+static int serf_status(const struct lookup_member *m)
+{
+    if (m->restarting)
+        return SERF_ALIVE;
+    switch (m->state) {
+    case MEMBER_STATE_ALIVE:
+    case MEMBER_STATE_SUSPECT:
+        return SERF_ALIVE;
+    case MEMBER_STATE_LEFT:
+        return SERF_LEFT;
+    default:
+        return SERF_FAILED;
+    }
+}
+
+/* The port that this peer's own HTTP listens on stands for everybody's. */
+static uint64_t port_of(const struct hub *hub)
+{
+    const char *colon = strrchr(hub->address, ':');
+    uint64_t port = 0;
+
+    (void)read_number(bytes_str(colon ? colon + 1 : ""), &port);
+    return port;
+}
+
+/* ---- members ---- */
+
+static bool has_tag(const struct lookup_member *m, const char *name)
+{
+    for (uint32_t i = 0; i < m->tags_n; i++) {
+        if (bytes_equal_str(m->tags[i].key, name))
+            return true;
+    }
+    return false;
+}
+
+static void write_tag(struct buf *out, const struct lookup_member *m, const char *name,
+                      struct bytes value)
+{
+    if (!has_tag(m, name))
+        json_text_of(out, name, value);
+}
+
+/* Its own, and those by which Consul's `members` says what a member is: all are servers. */
+static void write_tags(struct buf *out, const struct hub *hub, const struct lookup_member *m)
+{
+    json_name(out, "Tags");
+    json_open(out, '{');
+    for (uint32_t i = 0; i < m->tags_n; i++) {
+        json_text(out, m->tags[i].key);
+        buf_byte(out, ':');
+        json_text(out, m->tags[i].value);
+    }
+    write_tag(out, m, "role", bytes_str("consul"));
+    write_tag(out, m, "dc", bytes_str(hub->datacenter));
+    write_tag(out, m, "build", m->version);
+    write_tag(out, m, "vsn", bytes_str("2"));
+    if (!has_tag(m, "id"))
+        consul_node_id(out, "id", &m->id);
+    json_close(out, '}');
+}
+
+static void write_member(struct buf *out, const struct hub *hub, const struct lookup_member *m)
+{
+    static const struct { /* the versions of the gossip protocol that Consul's members speak */
+        const char *name;
+        uint64_t is;
+    } protocol[] = {{"ProtocolMin", 1}, {"ProtocolMax", 5}, {"ProtocolCur", 2},
+                    {"DelegateMin", 2}, {"DelegateMax", 5}, {"DelegateCur", 4}};
+
+    json_open(out, '{');
+    json_text_of(out, "Name", m->name);
+    json_text_of(out, "Addr", m->host);
+    json_unsigned_of(out, "Port", port_of(hub));
+    write_tags(out, hub, m);
+    json_name(out, "Status");
+    json_number(out, serf_status(m));
+    for (size_t i = 0; i < sizeof(protocol) / sizeof(protocol[0]); i++)
+        json_unsigned_of(out, protocol[i].name, protocol[i].is);
+    json_close(out, '}');
+}
+
+void consul_agent_members(struct exchange *x)
+{
+    struct directory *d = &x->hub->directory;
+
+    if (consul_check_query(x) || exchange_blocks(x, &d->nodes))
+        return;
+    struct buf *out = answer_json(x);
+
+    json_open(out, '[');
+    for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
+        if (directory_shows_node(d, m->says.name))
+            write_member(out, x->hub, &m->says);
+    }
+    json_close(out, ']');
+}
+
+/* ---- this peer ---- */
+
+static void write_config(struct buf *out, const struct hub *hub)
+{
+    json_name(out, "Config");
+    json_open(out, '{');
+    json_string_of(out, "Datacenter", hub->datacenter);
+    json_string_of(out, "PrimaryDatacenter", hub->datacenter);
+    json_string_of(out, "NodeName", hub->name);
+    consul_node_id(out, "NodeID", &hub->self);
+    json_bool_of(out, "Server", true);
+    json_string_of(out, "Revision", "");
+    json_string_of(out, "Version", hub->version);
+    json_close(out, '}');
+}
+
+static void write_count(struct buf *out, struct exchange *x, const char *name, unsigned count)
+{
+    json_string_of(out, name, arena_printf(&x->mem, "%u", count));
+}
+
+/* What `consul info` prints: all of it text. */
+static void write_stats(struct buf *out, struct exchange *x)
+{
+    const struct directory *d = &x->hub->directory;
+    unsigned members = 0, failed = 0, left = 0;
+    struct utsname u = {0};
+
+    (void)uname(&u);
+    for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
+        members++;
+        failed += serf_status(&m->says) == SERF_FAILED;
+        left += serf_status(&m->says) == SERF_LEFT;
+    }
+    json_name(out, "Stats");
+    json_open(out, '{');
+    json_name(out, "build");
+    json_open(out, '{');
+    json_string_of(out, "version", x->hub->version);
+    json_close(out, '}');
+    json_name(out, "consul");
+    json_open(out, '{');
+    json_string_of(out, "known_datacenters", "1");
+    json_string_of(out, "server", "true");
+    json_close(out, '}');
+    json_name(out, "runtime");
+    json_open(out, '{');
+    json_string_of(out, "arch", u.machine);
+    json_string_of(out, "os", "linux");
+    json_close(out, '}');
+    json_name(out, "serf_lan");
+    json_open(out, '{');
+    write_count(out, x, "members", members);
+    write_count(out, x, "failed", failed);
+    write_count(out, x, "left", left);
+    json_close(out, '}');
+    json_close(out, '}');
+}
+
+void consul_agent_self(struct exchange *x)
+{
+    const struct hub *hub = x->hub;
+    const struct dir_member *me = directory_member(&hub->directory, &hub->self);
+
+    if (consul_check_query(x))
+        return;
+    struct buf *out = answer_json(x);
+
+    json_open(out, '{');
+    write_config(out, hub);
+    write_stats(out, x);
+    if (me) {
+        json_name(out, "Member");
+        write_member(out, hub, &me->says);
+        json_pairs_of(out, "Meta", me->says.tags, me->says.tags_n);
+    }
+    json_close(out, '}');
+}
+
+void consul_agent_version(struct exchange *x)
+{
+    struct buf *out = answer_json(x);
+
+    json_open(out, '{');
+    json_string_of(out, "SHA", "");
+    json_string_of(out, "BuildDate", "");
+    json_string_of(out, "HumanVersion", x->hub->version);
+    json_string_of(out, "FIPS", "");
+    json_close(out, '}');
+}
+
+void consul_agent_reload(struct exchange *x)
+{
+    struct buf why = {0};
+
+    if (x->hub->reload(x->hub->arg, &why) == 0)
+        answer_text(x, "text/plain; charset=utf-8", "");
+    else
+        answer_error(x, 500, "failed", "%s", buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+/* ---- status ---- */
+
+void consul_status_leader(struct exchange *x)
+{
+    json_text(answer_json(x), bytes_str(x->hub->address));
+}
+
+void consul_status_peers(struct exchange *x)
+{
+    const struct directory *d = &x->hub->directory;
+    struct buf *out = answer_json(x);
+
+    json_open(out, '[');
+    for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
+        bool v6 = memchr(m->says.host.data, ':', m->says.host.len) != NULL;
+
+        if (m->says.state == MEMBER_STATE_ALIVE)
+            json_text(out, bytes_str(arena_printf(&x->mem, "%s" BYTES_FMT "%s:%u", v6 ? "[" : "",
+                                                  BYTES_ARG(m->says.host), v6 ? "]" : "",
+                                                  (unsigned)port_of(x->hub))));
+    }
+    json_close(out, ']');
+}

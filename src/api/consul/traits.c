@@ -1,0 +1,176 @@
+#include "api/consul/traits.h"
+
+#include "http/json.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define OVERRIDE     "kith-tag-override"
+#define TAGGED       "kith-address-" /* and its name */
+#define TAGGED_MAX   8u
+#define TAG_LONGEST  PAIR_VALUE_MAX
+#define WEIGHT_MAX   65535u /* as in SRV records */
+#define WEIGHT_WARNS 1u     /* where nothing is said */
+
+/* ---- taken ---- */
+
+struct traits { /* while they are read */
+    struct pair *meta;
+    uint32_t n;
+};
+
+static void add(struct consul_reader *r, struct traits *t, const char *key, const char *value)
+{
+    t->meta[t->n++] =
+        (struct pair){arena_bytes(r->mem, bytes_str(key)), arena_bytes(r->mem, bytes_str(value))};
+}
+
+static int take_weights(struct consul_reader *r, json_t *weights, struct traits *t)
+{
+    uint64_t passing = 1, warning = WEIGHT_WARNS;
+
+    if (!json_is_object(weights))
+        return consul_refuse(r, "Weights is an object with Passing and Warning");
+    if (consul_take_unsigned(r, weights, "Passing", &passing) ||
+        consul_take_unsigned(r, weights, "Warning", &warning))
+        return 1;
+    if (passing == 0 || passing > WEIGHT_MAX || warning > WEIGHT_MAX)
+        return consul_refuse(r, "Passing is a number from 1 to 65535, Warning one from 0");
+    add(r, t, LOOKUP_META_WEIGHTS,
+        arena_printf(r->mem, "%u %u", (unsigned)passing, (unsigned)warning));
+    return 0;
+}
+
+/* {"lan": {"Address": "10.0.0.1", "Port": 80}} */
+static int take_addresses(struct consul_reader *r, json_t *all, struct traits *t)
+{
+    const char *name;
+    json_t *one;
+
+    if (!json_is_object(all) || json_object_size(all) > TAGGED_MAX)
+        return consul_refuse(r, "TaggedAddresses is an object of up to 8");
+    json_object_foreach(all, name, one)
+    {
+        struct bytes address = {0};
+        uint64_t port = 0;
+
+        if (!json_is_object(one) || strlen(name) > 64 ||
+            consul_take_member(r, one, "Address", REGISTER_ENDPOINT_ADDR_MAX, &address) ||
+            consul_take_unsigned(r, one, "Port", &port) || port > UINT16_MAX)
+            return consul_refuse(r, "each of TaggedAddresses has an Address and a Port");
+        add(r, t, arena_printf(r->mem, TAGGED "%s", name),
+            arena_printf(r->mem, "%u " BYTES_FMT, (unsigned)port, BYTES_ARG(address)));
+    }
+    return 0;
+}
+
+static bool is_long(const json_t *tag)
+{
+    return json_string_length(tag) > REGISTER_ENDPOINT_TAGS_MAX;
+}
+
+static uint32_t count_long(const json_t *tags)
+{
+    uint32_t n = 0;
+
+    for (size_t i = 0; i < json_array_size(tags); i++)
+        n += is_long(json_array_get(tags, i));
+    return n;
+}
+
+static int take_long_tags(struct consul_reader *r, json_t *tags, struct traits *t)
+{
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        json_t *tag = json_array_get(tags, i);
+        struct bytes text;
+
+        if (!is_long(tag))
+            continue;
+        if (consul_take_text(r, tag, TAG_LONGEST, &text))
+            return 1;
+        t->meta[t->n++] =
+            (struct pair){bytes_str(arena_printf(r->mem, LOOKUP_META_TAG "%u", (unsigned)i)), text};
+    }
+    return 0;
+}
+
+int consul_take_traits(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
+{
+    json_t *weights = consul_value(service, "Weights");
+    json_t *addresses = consul_value(service, "TaggedAddresses");
+    json_t *tags = consul_value(service, "Tags");
+    uint32_t long_n = count_long(tags);
+    struct traits t = {.n = ret->meta_n};
+
+    if (!weights && !addresses && !long_n &&
+        !json_is_true(consul_value(service, "EnableTagOverride")))
+        return 0;
+    t.meta = arena_array(r->mem, ret->meta_n + TAGGED_MAX + 2 + long_n, sizeof(*t.meta));
+    if (ret->meta_n)
+        memcpy(t.meta, ret->meta, ret->meta_n * sizeof(*t.meta));
+    if ((weights && take_weights(r, weights, &t)) ||
+        (addresses && take_addresses(r, addresses, &t)) || take_long_tags(r, tags, &t))
+        return 1;
+    if (json_is_true(consul_value(service, "EnableTagOverride")))
+        add(r, &t, OVERRIDE, "true");
+    ret->meta = t.meta;
+    ret->meta_n = t.n;
+    return t.n > REGISTER_ENDPOINT_META_MAX_ITEMS
+               ? consul_refuse(r, "Meta, TaggedAddresses and long Tags are too many together")
+               : 0;
+}
+
+/* ---- shown ---- */
+
+void consul_weights(struct buf *out, const char *name, const struct consul_group *g)
+{
+    struct bytes said = consul_meta_of(g, LOOKUP_META_WEIGHTS);
+    unsigned passing = g->ports->weight, warning = WEIGHT_WARNS;
+    char text[32];
+
+    snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(said));
+    if (said.len && sscanf(text, "%u %u", &passing, &warning) != 2)
+        passing = g->ports->weight;
+    json_name(out, name);
+    json_open(out, '{');
+    json_unsigned_of(out, "Passing", passing);
+    json_unsigned_of(out, "Warning", warning);
+    json_close(out, '}');
+}
+
+static void write_address(struct buf *out, struct bytes name, struct bytes said)
+{
+    const uint8_t *blank = memchr(said.data, ' ', said.len);
+    size_t len = blank ? (size_t)(blank - said.data) : said.len;
+    uint64_t port = 0;
+
+    (void)read_number(bytes_of(said.data, len), &port);
+    json_text(out, name);
+    buf_byte(out, ':');
+    json_open(out, '{');
+    json_text_of(out, "Address",
+                 blank ? bytes_of(blank + 1, said.len - len - 1) : (struct bytes){0});
+    json_unsigned_of(out, "Port", port);
+    json_close(out, '}');
+}
+
+void consul_traits(struct buf *out, const char *prefix, const struct consul_group *g)
+{
+    const struct bytes tagged = bytes_str(TAGGED);
+    char name[48];
+
+    snprintf(name, sizeof(name), "%sEnableTagOverride", prefix);
+    json_bool_of(out, name, consul_meta_of(g, OVERRIDE).len > 0);
+    snprintf(name, sizeof(name), "%sTaggedAddresses", prefix);
+    json_name(out, name);
+    json_open(out, '{');
+    for (uint32_t i = 0; i < g->ports->meta_n; i++) {
+        const struct pair *p = &g->ports->meta[i];
+
+        if (bytes_starts(p->key, tagged) && p->value.len)
+            write_address(out, bytes_of(p->key.data + tagged.len, p->key.len - tagged.len),
+                          p->value);
+    }
+    json_close(out, '}');
+}

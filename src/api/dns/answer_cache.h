@@ -1,0 +1,41 @@
+#ifndef KITH_DNS_ANSWER_CACHE_H
+#define KITH_DNS_ANSWER_CACHE_H
+/*
+ * Answers that were put together, by name and type, for as long as the service's row in the lookup file is the same:
+ * its watch word says so (store/lookup_map.h), at the price of reading one word. Nothing is told to the cache.
+ *
+ * Only names that are there have a place, so asking for names that are not puts nothing out. Two places for each hash;
+ * the one that was put there earlier goes. ANSWER_CACHE_BYTES_MAX in all: beyond that everything goes.
+ *
+ * Pure but for reading that word. One thread.
+ */
+#include "api/dns/zone.h"
+#include "base/time.h"
+
+#define ANSWER_CACHE_SETS      8192u
+#define ANSWER_CACHE_WAYS      2u
+#define ANSWER_CACHE_BYTES_MAX ((size_t)64 << 20)
+#define ANSWER_CACHE_PART_US                                                                       \
+    KITH_SEC /* answers that are a part of all there is make place for another part */
+
+struct answer_cache;
+
+struct cached {
+    struct answers *answers;
+    uint8_t domain, domain_at; /* as struct query_name has them */
+};
+
+struct answer_cache *
+answer_cache_new(uint64_t seed); /* which names share a place is nobody's to choose */
+void answer_cache_free(struct answer_cache *c); /* may be given NULL */
+
+/* What still holds for the question's name and type, or NULL. Borrowed until the next call of these. */
+struct cached *answer_cache_find(struct answer_cache *c, const struct question *q,
+                                 const struct lookup_map *map, kith_time now_us);
+
+/* Takes the answers over; as above. `answer->word` is of this map. */
+struct cached *answer_cache_put(struct answer_cache *c, const struct question *q,
+                                const struct lookup_map *map, const struct zone_answer *answer,
+                                const struct query_name *asked, kith_time now_us);
+
+#endif

@@ -1,0 +1,246 @@
+#include "api/dns/dns_nodes.h"
+
+#include "base/mem.h"
+#include "os/clock.h"
+#include "store/lookup_read.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COST_FACTOR 10 /* gathering takes no more than a tenth of the time */
+
+struct place { /* of a member among those with addresses */
+    int family;
+    struct in6_addr addr;
+    const struct lookup_member *member;
+};
+
+struct dns_nodes {
+    struct arena mem;
+    struct lookup_member *items; /* by name, in lower case */
+    size_t n;
+    struct place *places; /* by address */
+    size_t places_n;
+    uint32_t alive, not_alive;
+    uint64_t generation, index; /* of the file that they are of */
+    kith_time next_us;
+    bool gathered;
+    bool dotted; /* some name has a dot */
+};
+
+struct dns_nodes *dns_nodes_new(void)
+{
+    return mem_alloc(sizeof(struct dns_nodes));
+}
+
+void dns_nodes_free(struct dns_nodes *m)
+{
+    if (!m)
+        return;
+    arena_deinit(&m->mem);
+    mem_free(m->items);
+    mem_free(m->places);
+    mem_free(m);
+}
+
+/* ---- orders ---- */
+
+static int compare_names(struct bytes a, struct bytes b)
+{
+    for (size_t i = 0; i < a.len && i < b.len; i++) {
+        int order = tolower(a.data[i]) - tolower(b.data[i]);
+
+        if (order)
+            return order;
+    }
+    return a.len < b.len ? -1 : a.len > b.len;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct lookup_member *x = a, *y = b;
+    int order = compare_names(x->name, y->name);
+
+    return order ? order : ulid_compare(&x->id, &y->id);
+}
+
+static int compare_addresses(int family, const struct in6_addr *addr, const struct place *b)
+{
+    return family != b->family ? family - b->family : memcmp(addr, &b->addr, sizeof(*addr));
+}
+
+static int by_address(const void *a, const void *b)
+{
+    const struct place *x = a, *y = b;
+    int order = compare_addresses(x->family, &x->addr, y);
+
+    return order ? order : ulid_compare(&x->member->id, &y->member->id);
+}
+
+/* ---- gathering ---- */
+
+static void add_place(struct dns_nodes *m, const struct lookup_member *member)
+{
+    struct place *p = &m->places[m->places_n];
+    char host[LOOKUP_ADDR_MAX + 1];
+
+    *p = (struct place){.member = member};
+    snprintf(host, sizeof(host), BYTES_FMT, BYTES_ARG(member->host));
+    if (inet_pton(AF_INET, host, &p->addr) == 1)
+        p->family = AF_INET;
+    else if (inet_pton(AF_INET6, host, &p->addr) == 1)
+        p->family = AF_INET6;
+    else
+        return;
+    m->places_n++;
+}
+
+static bool is_dead(const struct lookup_member *m)
+{
+    return m->state == MEMBER_STATE_DEAD && !m->restarting;
+}
+
+static void gather(struct dns_nodes *m, const struct lookup_map *map)
+{
+    struct lookup_member member;
+    uint64_t at = 0;
+    size_t cap = 0;
+
+    arena_deinit(&m->mem);
+    m->n = m->places_n = 0;
+    m->alive = m->not_alive = 0;
+    m->dotted = false;
+    while (lookup_read_next_member(map, &at, &m->mem, &member) == 0) {
+        if (member.state == MEMBER_STATE_LEFT)
+            continue;
+        *(is_dead(&member) ? &m->not_alive : &m->alive) += 1;
+        m->dotted =
+            m->dotted || (member.name.len && memchr(member.name.data, '.', member.name.len));
+        if (m->n == cap) {
+            cap = cap ? 2 * cap : 16;
+            m->items = mem_grow(m->items, cap, sizeof(*m->items));
+        }
+        m->items[m->n++] = member;
+    }
+    if (m->n == 0)
+        return;
+    qsort(m->items, m->n, sizeof(*m->items), by_name);
+    m->places = mem_grow(m->places, m->n, sizeof(*m->places));
+    for (size_t i = 0; i < m->n; i++)
+        add_place(m, &m->items[i]);
+    qsort(m->places, m->places_n, sizeof(*m->places), by_address);
+}
+
+void dns_nodes_refresh(struct dns_nodes *m, const struct lookup_map *map, kith_time now_us)
+{
+    uint64_t index = lookup_get(&map->words[LOOKUP_AT_INDEX]);
+
+    if (m->gathered &&
+        (now_us < m->next_us || (m->generation == map->generation && m->index == index)))
+        return;
+    kith_time begun_us = clock_now_us();
+
+    gather(m, map);
+    m->gathered = true;
+    m->generation = map->generation;
+    m->index = index; /* from before: what changed meanwhile is seen next time */
+    kith_time took_us = COST_FACTOR * (clock_now_us() - begun_us);
+
+    m->next_us = now_us + (took_us > NODES_FRESH_US ? took_us : NODES_FRESH_US);
+}
+
+/* ---- asking ---- */
+
+static size_t living_first(const struct lookup_member **list, size_t n)
+{
+    size_t living = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (!is_dead(list[i]))
+            list[living++] = list[i];
+    }
+    return living ? living : n;
+}
+
+bool dns_nodes_below(const struct dns_nodes *m, struct bytes name)
+{
+    for (size_t i = 0; i < m->n && m->dotted; i++) {
+        struct bytes other = m->items[i].name;
+        size_t before = other.len > name.len ? other.len - name.len : 0;
+
+        if (before > 1 && other.data[before - 1] == '.' &&
+            compare_names(bytes_of(other.data + before, name.len), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool begins(const struct in6_addr *a, const struct in6_addr *b, unsigned bits)
+{
+    unsigned rest = bits % 8;
+
+    return memcmp(a, b, bits / 8) == 0 &&
+           (!rest || (a->s6_addr[bits / 8] ^ b->s6_addr[bits / 8]) >> (8 - rest) == 0);
+}
+
+/* Its place, or that of the next one. */
+static size_t place_of(const struct dns_nodes *m, int family, const struct in6_addr *addr)
+{
+    size_t low = 0, high = m->places_n;
+
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+
+        if (compare_addresses(family, addr, &m->places[middle]) > 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+bool dns_nodes_within(const struct dns_nodes *m, int family, const struct in6_addr *addr,
+                      unsigned bits)
+{
+    size_t at = place_of(m, family, addr);
+
+    return at < m->places_n && m->places[at].family == family &&
+           begins(&m->places[at].addr, addr, bits);
+}
+
+size_t dns_nodes_named(const struct dns_nodes *m, struct bytes name,
+                       const struct lookup_member **ret, size_t max)
+{
+    size_t low = 0, high = m->n, n = 0;
+
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+
+        if (compare_names(m->items[middle].name, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    for (; low < m->n && n < max && compare_names(m->items[low].name, name) == 0; low++)
+        ret[n++] = &m->items[low];
+    return living_first(ret, n);
+}
+
+size_t dns_nodes_at(const struct dns_nodes *m, int family, const struct in6_addr *addr,
+                    const struct lookup_member **ret, size_t max)
+{
+    size_t low = place_of(m, family, addr), n = 0;
+
+    for (; low < m->places_n && n < max && compare_addresses(family, addr, &m->places[low]) == 0;
+         low++)
+        ret[n++] = m->places[low].member;
+    return living_first(ret, n);
+}
+
+bool dns_nodes_cut_off(const struct dns_nodes *m)
+{
+    return m->not_alive > 0 && m->not_alive >= m->alive;
+}

@@ -1,0 +1,139 @@
+#include "api/dns/prepared.h"
+
+#include "api/dns/records.h"
+#include "query/query.h"
+#include "store/lookup_read.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define SPACE "default"
+
+static bool read_query(const struct lookup_map *map, struct bytes name, struct arena *mem,
+                       struct prepared_query *ret)
+{
+    struct lookup_service row;
+    struct wire_error err;
+
+    if (lookup_read_service(map, bytes_str(LOOKUP_QUERIES), name, mem, &row) != 0)
+        return false;
+    for (uint32_t i = 0; i < row.meta_n; i++) {
+        if (bytes_equal_str(row.meta[i].key, LOOKUP_QUERIES))
+            return prepared_query_decode(ret, row.meta[i].value, mem, &err) == 0;
+    }
+    return false;
+}
+
+/* Itself; else the template whose name is the longest beginning. */
+static bool find_query(const struct lookup_map *map, struct bytes name, struct arena *mem,
+                       struct prepared_query *ret)
+{
+    struct bytes marked =
+        bytes_str(arena_printf(mem, LOOKUP_QUERY_MARK BYTES_FMT, BYTES_ARG(name)));
+
+    for (size_t len = marked.len; len > 0; len--) {
+        if (len <= LOOKUP_NAME_MAX && read_query(map, bytes_of(marked.data, len), mem, ret) &&
+            (len == marked.len || ret->template))
+            return true;
+    }
+    return false;
+}
+
+struct finding {
+    const struct zone_config *config;
+    const struct domain *domain;
+    const struct prepared_query *query;
+    struct answers_draft *draft;
+    uint16_t type;
+    bool addressed;
+    struct records_name alias; /* the first address that is a name; len 0: none */
+};
+
+static void add(struct finding *f, const struct lookup_endpoint *e, struct arena *mem)
+{
+    uint8_t literal[sizeof(struct in6_addr)];
+    struct records_target target = {.addr = arena_str(mem, e->addr),
+                                    .literal = literal,
+                                    .port = e->port,
+                                    .weight = e->weight,
+                                    .distance_us = e->distance_us};
+
+    target.family = records_read_address(target.addr, literal);
+    f->addressed = f->addressed || target.family != AF_UNSPEC;
+    if (f->type == DNS_SRV)
+        records_add_srv(f->draft, f->domain, f->query->near || f->config->near, &target);
+    else if (target.family == AF_UNSPEC && !f->alias.len)
+        (void)records_text_name(&f->alias, target.addr);
+    else if (target.family == (f->type == DNS_AAAA ? AF_INET6 : AF_INET))
+        (void)answers_add_address(f->draft, target.family, literal);
+}
+
+/* How many endpoints there are of a service that the query asks for; their records are added. */
+static uint32_t look_at(struct finding *f, const struct lookup_map *map, struct bytes service,
+                        struct arena *mem)
+{
+    struct lookup_service s;
+    uint32_t n = 0;
+
+    if (lookup_read_service(map, bytes_str(SPACE), service, mem, &s) != 0)
+        return 0;
+    for (uint32_t i = 0; i < s.endpoints_n && n < ZONE_LOOKED_AT; i++) {
+        const struct lookup_endpoint *e = &s.endpoints[i];
+        struct lookup_member node;
+        bool known = f->query->node_meta_n && lookup_read_member(map, &e->node, mem, &node) == 0;
+
+        if (!query_wants(f->query, &s, e, known ? &node : NULL))
+            continue;
+        add(f, e, mem);
+        n++;
+    }
+    return n;
+}
+
+static void look(struct zone_answer *ret, struct finding *f, const struct lookup_map *map,
+                 uint32_t turn, struct arena *mem)
+{
+    const struct prepared_query *q = f->query;
+    bool ordered = q->near || f->config->near;
+    uint32_t next = 0;
+
+    f->draft = answers_begin(q->ttl_ms ? q->ttl_ms / 1000 : f->config->ttl_s);
+    if (f->type == DNS_ANY)
+        answers_add_hinfo(f->draft);
+    if (f->type == DNS_A || f->type == DNS_AAAA || f->type == DNS_SRV) {
+        uint32_t n = look_at(f, map, q->service, mem);
+
+        while (n == 0 && next < q->failover_n)
+            n = look_at(f, map, q->failover[next++], mem);
+    }
+    if (f->alias.len && !f->addressed) {
+        answers_set_ttl(f->draft, 0); /* as zone.c: it is for all types */
+        answers_add_name(f->draft, DNS_CNAME, records_name_bytes(&f->alias));
+        memcpy(ret->alias, f->alias.bytes, f->alias.len);
+        ret->alias_len = f->alias.len;
+    }
+    ret->answers = answers_end(f->draft, ordered);
+    if (ret->answers->records_n)
+        ret->answers->turn = turn % ret->answers->records_n;
+}
+
+int prepared_look(struct zone_answer *ret, const struct zone_config *config,
+                  const struct lookup_map *map, uint16_t type, const struct query_name *asked,
+                  uint32_t turn)
+{
+    char dotted[DNS_NAME_MAX];
+    struct bytes name = bytes_of(dotted, query_name_dotted(dotted, sizeof(dotted), asked->name));
+    struct prepared_query stored;
+    struct arena mem = {0};
+    bool is = find_query(map, name, &mem, &stored);
+
+    if (is) {
+        struct prepared_query q = query_for(&stored, name, &mem);
+        struct finding f = {
+            .config = config, .domain = &config->domains[asked->domain], .query = &q, .type = type};
+
+        look(ret, &f, map, turn, &mem);
+    }
+    arena_deinit(&mem);
+    return is ? 0 : ZONE_ABSENT;
+}

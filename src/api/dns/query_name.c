@@ -1,0 +1,263 @@
+#include "api/dns/query_name.h"
+
+#include <ctype.h>
+#include <ldns/ldns.h>
+#include <string.h>
+
+#define BELOW_MAX    (4 + 2 * (DNS_LABEL_MAX + 1)) /* of a name in a domain, about: TAG.NAME.service */
+#define REVERSE_4    4                             /* labels before in-addr.arpa */
+#define REVERSE_6    32
+#define HEX_PER_BYTE 2
+
+static const uint8_t in_addr_arpa[] = "\7in-addr\4arpa";
+static const uint8_t ip6_arpa[] = "\3ip6\4arpa";
+
+/* What people's programs take as a part of a host's name, or of a service's with a "_". */
+static bool is_label(const char *s, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (!isalnum((unsigned char)s[i]) && s[i] != '_' && (s[i] != '-' || i == 0 || i + 1 == len))
+            return false;
+    }
+    return true;
+}
+
+static bool has_good_labels(const char *text)
+{
+    for (size_t len; *text; text += len + (text[len] == '.')) {
+        len = strcspn(text, ".");
+        if (!is_label(text, len))
+            return false;
+    }
+    return true;
+}
+
+int domain_read(struct domain *ret, const char *text)
+{
+    ldns_rdf *name = has_good_labels(text) ? ldns_dname_new_frm_str(text) : NULL;
+    int bad = !name || ldns_rdf_size(name) <= 1 || ldns_rdf_size(name) > DNS_NAME_MAX - BELOW_MAX;
+
+    *ret = (struct domain){0};
+    if (!bad) {
+        ldns_dname2canonical(name);
+        ret->len = (uint8_t)ldns_rdf_size(name);
+        memcpy(ret->name, ldns_rdf_data(name), ret->len);
+    }
+    ldns_rdf_deep_free(name);
+    return bad;
+}
+
+/* The name ends with this one, at a label; how many labels are before, or -1. */
+static int labels_before(const struct question *q, const uint8_t *name, size_t len)
+{
+    if (q->name_len < len)
+        return -1;
+    size_t from = q->name_len - len;
+
+    if (memcmp(q->lower + from, name, len) != 0)
+        return -1;
+    for (int i = q->labels; i >= 0; i--) {
+        if (q->at[i] == from)
+            return i;
+    }
+    return -1;
+}
+
+static struct query_name_text label(const struct question *q, unsigned i)
+{
+    struct query_name_text t;
+
+    t.text = question_label(q, i, &t.len);
+    return t;
+}
+
+static bool is(struct query_name_text t, const char *what)
+{
+    return t.len == strlen(what) && memcmp(t.text, what, t.len) == 0;
+}
+
+static int hex_digit(char c)
+{
+    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+/* 8 or 32 hexadecimal digits. */
+static enum query_name_kind read_hex(struct query_name *a, struct query_name_text t)
+{
+    size_t bytes = t.len / HEX_PER_BYTE;
+
+    if (t.len % HEX_PER_BYTE || (bytes != sizeof(struct in_addr) && bytes != sizeof(a->addr)))
+        return QUERY_NAME_NOTHING;
+    for (size_t i = 0; i < bytes; i++) {
+        int high = hex_digit(t.text[2 * i]), low = hex_digit(t.text[2 * i + 1]);
+
+        if (high < 0 || low < 0)
+            return QUERY_NAME_NOTHING;
+        a->addr.s6_addr[i] = (uint8_t)(high << 4 | low);
+    }
+    a->family = bytes == sizeof(a->addr) ? AF_INET6 : AF_INET;
+    return QUERY_NAME_ADDRESS;
+}
+
+static enum query_name_kind read_service(struct query_name *a, const struct question *q, int before)
+{
+    struct query_name_text first = label(q, 0), second = label(q, 1);
+
+    if (before == 2) {
+        a->name = first;
+        return QUERY_NAME_SERVICE;
+    }
+    if (before != 3)
+        return QUERY_NAME_NOTHING;
+    a->name = second;
+    a->tag = first;
+    if (first.len > 1 && second.len > 1 && first.text[0] == '_' && second.text[0] == '_') {
+        a->name = (struct query_name_text){first.text + 1, first.len - 1};
+        a->tag = (struct query_name_text){second.text + 1, second.len - 1};
+        a->tag_or_port = true;
+        if (is(a->tag, "tcp") || is(a->tag, "udp"))
+            a->tag.len = 0;
+    }
+    return QUERY_NAME_SERVICE;
+}
+
+static bool is_folder(struct query_name_text t)
+{
+    return is(t, "service") || is(t, "node") || is(t, "addr") || is(t, "query") || is(t, "mesh");
+}
+
+/* Behind these labels there is another cluster's name. Consul's form ends with what it is. */
+static enum query_name_kind read_abroad(struct query_name *a, const struct question *q, int before)
+{
+    struct query_name_text last = label(q, (unsigned)before - 1);
+
+    if (is(last, "dc") || is(last, "peer")) {
+        if (--before == 0)
+            return QUERY_NAME_FOLDER;
+        last = label(q, (unsigned)before - 1);
+    }
+    a->cluster = last;
+    before--;
+    if (before > 0 && !is(label(q, (unsigned)before - 1), "service"))
+        return QUERY_NAME_NOTHING;
+    return before <= 1 ? QUERY_NAME_CLUSTER : read_service(a, q, before);
+}
+
+/* `before` labels are before the domain. */
+static enum query_name_kind read_inside(struct query_name *a, const struct question *q, int before,
+                                        const char *datacenter)
+{
+    if (before == 0)
+        return QUERY_NAME_ZONE;
+    if (datacenter && !is_folder(label(q, (unsigned)before - 1)) &&
+        is(label(q, (unsigned)before - 1), datacenter) && --before == 0)
+        return QUERY_NAME_FOLDER;
+    struct query_name_text folder = label(q, (unsigned)before - 1);
+    bool node = is(folder, "node"), addr = is(folder, "addr"), query = is(folder, "query");
+
+    if (!is_folder(folder) && !is(folder, "ns"))
+        return read_abroad(a, q, before);
+
+    if (before == 1)
+        return is_folder(folder) ? QUERY_NAME_FOLDER : QUERY_NAME_SERVER;
+    if (is(folder, "service"))
+        return read_service(a, q, before);
+    if (is(folder, "mesh") && before == 2) {
+        a->name = label(q, 0);
+        return QUERY_NAME_MESH;
+    }
+    if (!node && !query && (!addr || before != 2))
+        return QUERY_NAME_NOTHING;
+    a->name = label(q, 0);
+    if (addr)
+        return read_hex(a, a->name);
+    a->name.len = (size_t)(q->at[before - 1] - q->at[0] - 1); /* up to "node" */
+    return node ? QUERY_NAME_NODE : QUERY_NAME_QUERY;
+}
+
+size_t query_name_dotted(char *ret, size_t room, struct query_name_text name)
+{
+    size_t dot = 0; /* where the first label ends is not said: its length stands before it */
+
+    if (name.len > room)
+        return 0;
+    memcpy(ret, name.text, name.len);
+    for (dot = (uint8_t)name.text[-1]; dot < name.len; dot += 1 + (size_t)(uint8_t)name.text[dot])
+        ret[dot] = '.';
+    return name.len;
+}
+
+static bool read_octet(struct query_name_text t, uint8_t *ret)
+{
+    unsigned value = 0;
+
+    if (t.len == 0 || t.len > 3 || (t.len > 1 && t.text[0] == '0'))
+        return false;
+    for (size_t i = 0; i < t.len; i++) {
+        if (t.text[i] < '0' || t.text[i] > '9')
+            return false;
+        value = value * 10 + (unsigned)(t.text[i] - '0');
+    }
+    *ret = (uint8_t)value;
+    return value <= UINT8_MAX;
+}
+
+/* The first octets of an address, which stand last; all 4 of them, or less. */
+static bool read_reverse_4(struct query_name *a, const struct question *q, unsigned n)
+{
+    a->family = AF_INET;
+    a->bits = 8 * n;
+    for (unsigned i = 0; i < n; i++) {
+        if (!read_octet(label(q, n - 1 - i), &a->addr.s6_addr[i]))
+            return false;
+    }
+    return true;
+}
+
+static bool read_reverse_6(struct query_name *a, const struct question *q, unsigned n)
+{
+    a->family = AF_INET6;
+    a->bits = 4 * n;
+    for (unsigned i = 0; i < n; i++) {
+        struct query_name_text t = label(q, n - 1 - i);
+        int digit = t.len == 1 ? hex_digit(t.text[0]) : -1;
+
+        if (digit < 0)
+            return false;
+        a->addr.s6_addr[i / 2] |= (uint8_t)(i % 2 ? digit : digit << 4);
+    }
+    return true;
+}
+
+/* Whose zone it is nobody tells us. It surely has the name itself, and of a whole address the next one. */
+static enum query_name_kind found_reverse(struct query_name *a, const struct question *q,
+                                          bool whole)
+{
+    a->domain_at = whole ? q->at[1] : 0;
+    return whole ? QUERY_NAME_REVERSE : QUERY_NAME_NETWORK;
+}
+
+struct query_name query_name_of(const struct question *q, const struct domain *domains,
+                                unsigned domains_n)
+{
+    struct query_name a = {.kind = QUERY_NAME_ELSEWHERE};
+
+    for (unsigned i = 0; i < domains_n; i++) {
+        int before = labels_before(q, domains[i].name, domains[i].len);
+
+        if (before < 0)
+            continue;
+        a.domain = i;
+        a.domain_at = q->at[before];
+        a.kind = read_inside(&a, q, before, domains[i].datacenter);
+        return a;
+    }
+    int four = labels_before(q, in_addr_arpa, sizeof(in_addr_arpa));
+    int six = labels_before(q, ip6_arpa, sizeof(ip6_arpa));
+
+    if (four > 0 && four <= REVERSE_4 && read_reverse_4(&a, q, (unsigned)four))
+        a.kind = found_reverse(&a, q, four == REVERSE_4);
+    if (six > 0 && six <= REVERSE_6 && read_reverse_6(&a, q, (unsigned)six))
+        a.kind = found_reverse(&a, q, six == REVERSE_6);
+    return a;
+}

@@ -1,0 +1,106 @@
+#include "api/dns/records.h"
+
+#include "store/lookup_format.h"
+#include "wire/effect.h"
+
+#include <arpa/inet.h>
+#include <ldns/ldns.h>
+#include <stdio.h>
+#include <string.h>
+
+#define HEX_MAX      (2 * sizeof(struct in6_addr) + 1)
+#define PRIORITY     1
+#define PRIORITY_FAR 64 /* nobody has measured the way */
+#define NEAR_SHIFT                                                                                 \
+    8 /* ways of up to 256 us are equally near; above, what is within twice of each other */
+
+bool records_name_in(struct records_name *ret, const struct domain *domain, const char *text,
+                     size_t len, const char *folder)
+{
+    size_t folder_len = folder ? strlen(folder) : 0, at = 0;
+
+    if (len == 0 || len + folder_len + 2 + domain->len > DNS_NAME_MAX)
+        return false;
+    for (size_t from = 0; from <= len;) {
+        const char *dot = memchr(text + from, '.', len - from);
+        size_t label = (dot ? (size_t)(dot - text) : len) - from;
+
+        if (label == 0 || label > DNS_LABEL_MAX)
+            return false;
+        ret->bytes[at++] = (uint8_t)label;
+        memcpy(ret->bytes + at, text + from, label);
+        at += label;
+        from += label + 1;
+    }
+    if (folder) {
+        ret->bytes[at++] = (uint8_t)folder_len;
+        memcpy(ret->bytes + at, folder, folder_len);
+        at += folder_len;
+    }
+    memcpy(ret->bytes + at, domain->name, domain->len);
+    ret->len = at + domain->len;
+    return true;
+}
+
+struct bytes records_name_bytes(const struct records_name *n)
+{
+    return bytes_of(n->bytes, n->len);
+}
+
+int records_read_address(const char *text, uint8_t ret[sizeof(struct in6_addr)])
+{
+    if (inet_pton(AF_INET, text, ret) == 1)
+        return AF_INET;
+    return inet_pton(AF_INET6, text, ret) == 1 ? AF_INET6 : AF_UNSPEC;
+}
+
+/* The name that is true by itself: HEX.addr.DOMAIN. */
+static bool address_name(struct records_name *ret, const struct domain *domain, int family,
+                         const uint8_t *addr)
+{
+    char hex[HEX_MAX];
+    size_t n = family == AF_INET6 ? sizeof(struct in6_addr) : sizeof(struct in_addr);
+
+    for (size_t i = 0; i < n; i++)
+        snprintf(hex + 2 * i, 3, "%02x", addr[i]);
+    return records_name_in(ret, domain, hex, 2 * n, "addr");
+}
+
+bool records_text_name(struct records_name *ret, const char *text)
+{
+    ldns_rdf *name = ldns_dname_new_frm_str(text);
+    bool good = name && ldns_rdf_size(name) > 1 && ldns_rdf_size(name) <= DNS_NAME_MAX;
+
+    if (good) {
+        ret->len = ldns_rdf_size(name);
+        memcpy(ret->bytes, ldns_rdf_data(name), ret->len);
+    }
+    ldns_rdf_deep_free(name);
+    return good;
+}
+
+static uint16_t priority_of(bool near, uint32_t distance_us)
+{
+    uint16_t priority = PRIORITY;
+
+    if (!near)
+        return PRIORITY;
+    if (distance_us == LOOKUP_FAR)
+        return PRIORITY_FAR;
+    for (uint32_t far = distance_us >> NEAR_SHIFT; far; far >>= 1)
+        priority++;
+    return priority;
+}
+
+void records_add_srv(struct answers_draft *draft, const struct domain *domain, bool near,
+                     const struct records_target *t)
+{
+    struct records_name target;
+    uint16_t weight = (uint16_t)(t->weight < UINT16_MAX ? t->weight : UINT16_MAX);
+    bool good = t->family == AF_UNSPEC ? records_text_name(&target, t->addr)
+                                       : address_name(&target, domain, t->family, t->literal);
+
+    if (good && t->port)
+        answers_add_srv(draft, priority_of(near, t->distance_us), weight, t->port,
+                        records_name_bytes(&target), t->family, t->literal);
+}

@@ -1,0 +1,167 @@
+#include "api/ui/web.h"
+
+#include "api/ui/files.h"
+#include "http/exchange.h"
+#include "http/json.h"
+#include "http/rights.h"
+#include "http/session.h"
+#include "os/clock.h"
+
+#include <string.h>
+
+#define TOKEN_FILE "http.token"
+
+/* Nothing from elsewhere, nothing inline, no text that becomes markup, no frame around it. */
+#define POLICY                                                                                      \
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " \
+    "manifest-src 'self'; worker-src 'self'; base-uri 'none'; form-action 'none'; "                 \
+    "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types kith"
+
+#define GUARDS                                                                                     \
+    {"Content-Encoding", "gzip"}, {"Content-Security-Policy", POLICY},                             \
+        {"X-Content-Type-Options", "nosniff"}, {"Referrer-Policy", "no-referrer"},                 \
+    {                                                                                              \
+        "Cross-Origin-Opener-Policy", "same-origin"                                                \
+    }
+
+static const struct answer_header lasting[] = {
+    GUARDS, {"Cache-Control", "public, max-age=31536000, immutable"}, {NULL, NULL}};
+static const struct answer_header asked_anew[] = {
+    GUARDS, {"Cache-Control", "no-cache"}, {NULL, NULL}};
+static const struct answer_header never_kept[] = {{"Cache-Control", "no-store"}, {NULL, NULL}};
+
+/* ---- files ---- */
+
+static const struct web_file *find(struct bytes path)
+{
+    for (size_t i = 0; i < web_files_n; i++) {
+        if (bytes_equal_str(path, web_files[i].path))
+            return &web_files[i];
+    }
+    return NULL;
+}
+
+static bool is_of_files(struct bytes path)
+{
+    return path.len >= strlen(WEB_FILES) && memcmp(path.data, WEB_FILES, strlen(WEB_FILES)) == 0;
+}
+
+static void show_file(struct exchange *x)
+{
+    const struct web_file *f = find(x->match.args[0]);
+
+    if (!f && is_of_files(x->match.args[0])) { /* of another version */
+        answer_error(x, 404, "not_found",
+                     "this version of Kith has no such file: load the page again");
+        x->answer.headers = never_kept;
+        return;
+    }
+    if (!f)
+        f = find(bytes_str("index.html"));
+    x->answer.status = 200;
+    x->answer.type = f->type;
+    x->answer.tag = f->tag;
+    x->answer.standing = bytes_of(f->data, f->len);
+    x->answer.headers = f->lasting ? lasting : asked_anew;
+}
+
+/* Whoever types the address alone wants the pages. */
+static void show_way(struct exchange *x)
+{
+    static const struct answer_header to[] = {{"Location", "/ui/"}, {NULL, NULL}};
+
+    x->answer.status = 302;
+    x->answer.type = "text/plain; charset=utf-8";
+    x->answer.headers = to;
+    buf_str(&x->answer.body, "The pages are at /ui/\n");
+}
+
+/* ---- signing in ---- */
+
+static void show_session(struct exchange *x)
+{
+    struct buf *out = answer_json(x);
+    bool trusted = x->as != EXCHANGE_GUEST || !x->hub->token.len;
+
+    x->answer.headers = never_kept;
+    json_open(out, '{');
+    json_bool_of(out, "needed", x->hub->token.len > 0);
+    json_bool_of(out, "signed_in", trusted);
+    json_bool_of(out, "reads", trusted || x->from_here);
+    json_bool_of(out, "possible", x->from_here || x->secure);
+    json_string_of(out, "name", x->hub->name);
+    json_string_of(out, "version", x->hub->version);
+    json_bool_of(out, "by_roles",
+                 x->as == EXCHANGE_HOLDER ||
+                     (x->as == EXCHANGE_GUEST && x->from_here && x->hub->rolebook.anonymous));
+    json_close(out, '}');
+}
+
+static void set_cookie(struct exchange *x, const char *value, kith_time lasts_us)
+{
+    char name[SESSION_NAME_SIZE];
+    struct buf cookie = {0};
+
+    session_name(name, &x->hub->self);
+    buf_printf(&cookie, "%s=%s; Path=/; Max-Age=%lld; HttpOnly; SameSite=Strict%s", name, value,
+               (long long)(lasts_us / KITH_SEC), x->secure ? "; Secure" : "");
+    x->answer.cookie = arena_str(&x->mem, buf_bytes(&cookie));
+    buf_deinit(&cookie);
+}
+
+/* The body is the token, as it stands in its file or was copied from there. */
+static struct bytes token_of(const struct exchange *x)
+{
+    struct bytes token = buf_bytes(&x->body);
+
+    while (token.len && token.data[token.len - 1] <= ' ')
+        token.len--;
+    while (token.len && token.data[0] <= ' ')
+        token = bytes_of(token.data + 1, token.len - 1);
+    return token;
+}
+
+static void sign_in(struct exchange *x)
+{
+    struct buf value = {0};
+
+    if (!rights_may_sign_in(x))
+        return;
+    enum bearer_problem problem = rights_sign_in(x, token_of(x));
+
+    if (problem && (x->hub->token.len || !x->stray)) {
+        rights_refuse_token(x, problem);
+        if (x->stray)
+            answer_error(x, 403, "not_allowed",
+                         "this is no token of this cluster, and not the token of this peer, which "
+                         "stands in " TOKEN_FILE " in the data folder of its kithd");
+        return;
+    }
+    if (x->as == EXCHANGE_HOLDER)
+        session_holder_value(&value, &x->holder, x->hub->token, clock_wall_us() + SESSION_US);
+    else
+        session_value(&value, x->hub->token, clock_wall_us() + SESSION_US);
+    x->session = arena_bytes(&x->mem, buf_bytes(&value));
+    show_session(x);
+    set_cookie(x, buf_cstr(&value), SESSION_US);
+    buf_deinit(&value);
+}
+
+static void sign_out(struct exchange *x)
+{
+    if (!rights_may_sign_in(x))
+        return;
+    answer_json(x);
+    buf_str(&x->answer.body, "{}");
+    set_cookie(x, "", 0);
+}
+
+static const struct route routes[] = {
+    {METHOD_GET, ROUTE_OPEN, "/", show_way},
+    {METHOD_GET, ROUTE_OPEN, "/ui/session", show_session},
+    {METHOD_POST, ROUTE_OPEN, "/ui/session", sign_in},
+    {METHOD_DELETE, ROUTE_OPEN, "/ui/session", sign_out},
+    {METHOD_GET, ROUTE_OPEN, "/ui/*", show_file},
+};
+
+const struct route_table web_routes = {routes, sizeof(routes) / sizeof(routes[0])};

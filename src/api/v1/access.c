@@ -1,0 +1,202 @@
+/* Kith's own API: who may do what (docs/access.md). */
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "auth/access_text.h"
+#include "http/login.h"
+#include "spec/role_file.h"
+#include "spec/units.h"
+#include "store/identity.h"
+
+/* ---- who may what ---- */
+
+void native_whoami(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_IDENTITY, &(struct get_identity){0}, native_one);
+}
+
+void native_can(struct exchange *x)
+{
+    struct ask_may request = {.who = target_get(&x->target, "who")};
+    const char *why = access_read_object(&request.need.on, target_get(&x->target, "on"));
+
+    if (!access_read_right(&request.need.may, target_get(&x->target, "may")))
+        answer_error(x, 400, "bad_request", "may: write see, read, write, run or grant");
+    else if (why)
+        answer_error(x, 400, "bad_request", "on: %s", why);
+    else
+        native_ask(x, WIRE_ASK_MAY, &request, native_one);
+}
+
+/* ---- roles ---- */
+
+static void list_by_name(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    json_t *items = native_items(x, kind, payload);
+
+    if (items)
+        native_answer_list(
+            x, items, &(struct native_key){.first = kind == WIRE_TOKEN_LIST ? "accessor" : "name"});
+}
+
+void native_roles(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_ROLES, &(struct get_roles){0}, list_by_name);
+}
+
+void native_role(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_ROLES, &(struct get_roles){.name = x->match.args[0]}, native_one);
+}
+
+static int read_roles(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    return role_file_read(ret, text, mem, errors);
+}
+
+void native_put_roles(struct exchange *x)
+{
+    struct put_roles request = {.force = target_flag(&x->target, "force")};
+
+    if (native_file(x, read_roles, &request))
+        native_ask(x, WIRE_PUT_ROLES, &request, native_one);
+}
+
+void native_drop_role(struct exchange *x)
+{
+    native_ask(
+        x, WIRE_DROP_ROLE,
+        &(struct drop_role){.name = x->match.args[0], .force = target_flag(&x->target, "force")},
+        native_one);
+}
+
+/* ---- tokens ---- */
+
+void native_tokens(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_TOKENS, &(struct get_tokens){.all = target_flag(&x->target, "all")},
+               list_by_name);
+}
+
+static void created(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    static const struct answer_header never_kept[] = {{"Cache-Control", "no-store"}, {NULL, NULL}};
+    json_t *items = native_items(x, kind, payload), *token = json_array_get(items, 0);
+    struct token_list says;
+    struct wire_error err;
+    struct buf text = {0};
+
+    if (token && token_list_decode(&says, payload, &x->mem, &err) == 0) {
+        bearer_print(&text, &(struct bearer_place){says.cluster, says.ring_public}, x->work);
+        json_object_set_new(token, "token", json_string(buf_cstr(&text)));
+        native_answer(x, 200, json_incref(token));
+        x->answer.headers = never_kept;
+    }
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    json_decref(items);
+}
+
+static void native_give_token(struct exchange *x, struct put_token *request)
+{
+    struct bearer_secret *secret = x->work = arena_alloc(&x->mem, sizeof(*secret));
+
+    identity_random(secret, sizeof(*secret));
+    request->hash = bearer_hash(secret);
+    native_ask(x, WIRE_PUT_TOKEN, request, created);
+}
+
+/* `expires` is taken out of the body, which then is a token's row. */
+static bool read_token(struct exchange *x, json_t *body, struct put_token *ret)
+{
+    const json_t *expires = json_object_get(body, "expires");
+    int64_t lasts_us = ROLEBOOK_TOKEN_MS * KITH_MS;
+    struct token_row says = {0};
+
+    if (expires && (!json_is_string(expires) ||
+                    units_duration_us(bytes_str(json_string_value(expires)), &lasts_us) != 0 ||
+                    (lasts_us && lasts_us < KITH_MS))) {
+        answer_error(x, 400, "bad_request",
+                     "expires: write a time such as \"30d\", or \"0\" for never");
+        return false;
+    }
+    json_object_del(body, "expires");
+    if (!native_read_object(x, &token_row_struct, &says, body))
+        return false;
+    if (!says.name.len || !says.roles_n ||
+        json_object_size(body) > 2u + !!json_object_get(body, "description")) {
+        answer_error(x, 400, "bad_request",
+                     "a token has a name and roles, and may have a description and expires");
+        return false;
+    }
+    *ret = (struct put_token){.token = says, .lasts_ms = (uint64_t)(lasts_us / KITH_MS)};
+    return true;
+}
+
+void native_create_token(struct exchange *x)
+{
+    json_t *body = native_body(x);
+    struct put_token request;
+
+    if (body && read_token(x, body, &request))
+        native_give_token(x, &request);
+    json_decref(body);
+}
+
+void native_revoke_token(struct exchange *x)
+{
+    struct bytes which = x->match.args_n ? x->match.args[0] : (struct bytes){0};
+
+    native_ask(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){.token = which}, native_one);
+}
+
+/* ---- single sign-on ---- */
+
+void native_issuers(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_LOGINS, &(struct get_logins){0}, list_by_name);
+}
+
+void native_drop_issuer(struct exchange *x)
+{
+    struct put_login request = {.login = {.name = x->match.args[0]}, .drop = true};
+
+    native_ask(x, WIRE_PUT_LOGIN, &request, native_one);
+}
+
+static json_t *text_of(struct bytes text)
+{
+    return json_stringn(text.len ? (const char *)text.data : "", text.len);
+}
+
+/* For anybody: it is what a browser is sent to the issuer with. */
+void native_ways_in(struct exchange *x)
+{
+    json_t *all = json_array();
+
+    for (const struct rolebook_entry *e = rolebook_first(&x->hub->rolebook, TABLE_ID_LOGIN); e;
+         e = rolebook_next(e)) {
+        json_t *scopes = json_array();
+
+        for (uint32_t i = 0; i < e->login.scopes_n; i++)
+            json_array_append_new(scopes, text_of(e->login.scopes[i]));
+        json_array_append_new(all, json_pack("{so so so so}", "name", text_of(e->login.name), "url",
+                                             text_of(e->login.issuer), "client",
+                                             text_of(e->login.client), "scopes", scopes));
+    }
+    native_answer(x, 200, all);
+}
+
+void native_login(struct exchange *x)
+{
+    json_t *body = native_body(x);
+    const char *issuer = "", *proof;
+    struct put_token request;
+
+    if (!body)
+        return;
+    if (json_unpack(body, "{s?s ss !}", "issuer", &issuer, "id_token", &proof) != 0)
+        answer_error(x, 400, "bad_request", "a login has an id_token, and may name its issuer");
+    else if (login_check(x, bytes_str(issuer), bytes_str(proof), &request))
+        native_give_token(x, &request);
+    json_decref(body);
+}

@@ -1,0 +1,114 @@
+/* Kith's own API: alerts (docs/alerts.md). */
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "spec/alert_file.h"
+#include "spec/units.h"
+
+void native_alerts(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_ALERTS, &(struct get_alerts){.all = target_flag(&x->target, "all")},
+               native_list);
+}
+
+/* In the exchange's memory; empty: the body does not say it. */
+static struct bytes text_of(struct exchange *x, const json_t *body, const char *key)
+{
+    const char *text = json_string_value(json_object_get(body, key));
+
+    return arena_bytes(&x->mem, bytes_str(text ? text : ""));
+}
+
+/* {"by": ...}, or nothing */
+void native_ack_alert(struct exchange *x)
+{
+    json_t *body = native_body(x);
+    struct mark_alert request = {.ack = x->match.args[0]};
+
+    if (!body)
+        return;
+    request.by = text_of(x, body, "by");
+    native_ask(x, WIRE_MARK_ALERT, &request, native_one);
+    json_decref(body);
+}
+
+void native_silences(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_SILENCES, &(struct get_silences){0}, native_list);
+}
+
+/* {"what": ..., "for": "2h", "why": ..., "by": ...} */
+void native_silence(struct exchange *x)
+{
+    json_t *body = native_body(x);
+    struct mark_alert request = {0};
+    int64_t for_us = 0;
+
+    if (!body)
+        return;
+    const char *what = json_string_value(json_object_get(body, "what"));
+    const char *lasts = json_string_value(json_object_get(body, "for"));
+
+    if (!what || !*what) {
+        answer_error(x, 400, "bad_request", "what: write a rule, a subject, or RULE/SUBJECT");
+    } else if (lasts && (units_duration_us(bytes_str(lasts), &for_us) || for_us < KITH_SEC ||
+                         for_us / KITH_MS > UINT32_MAX)) {
+        answer_error(x, 400, "bad_request", "for: write a time such as 30m, 2h or 7d");
+    } else {
+        request.silence = arena_bytes(&x->mem, bytes_str(what));
+        request.why = text_of(x, body, "why");
+        request.by = text_of(x, body, "by");
+        request.for_ms = (uint32_t)(for_us / KITH_MS);
+        native_ask(x, WIRE_MARK_ALERT, &request, native_one);
+    }
+    json_decref(body);
+}
+
+void native_end_silence(struct exchange *x)
+{
+    native_ask(x, WIRE_MARK_ALERT, &(struct mark_alert){.end = x->match.args[0]}, native_one);
+}
+
+void native_alert_rules(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){0}, native_list);
+}
+
+static void as_file(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct alert_rule_list list;
+    struct wire_error err;
+
+    answer_text(x, "application/yaml; charset=utf-8", "");
+    if (kind != WIRE_ALERT_RULE_LIST || alert_rule_list_decode(&list, payload, &x->mem, &err))
+        answer_error(x, 500, "internal", "the peer's answer cannot be read");
+    else
+        alert_file_write(&x->answer.body, &list);
+}
+
+void native_alert_file(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){.put = true}, as_file);
+}
+
+static int read_rules(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    return alert_file_read(ret, text, mem, errors);
+}
+
+void native_put_alert_rules(struct exchange *x)
+{
+    struct put_alert_rules request = {0};
+
+    if (native_file(x, read_rules, &request.rules))
+        native_ask(x, WIRE_PUT_ALERT_RULES, &request, native_one);
+}
+
+void native_check_alert_rules(struct exchange *x)
+{
+    struct alert_rules rules;
+
+    if (native_file(x, read_rules, &rules))
+        native_answer(x, 200,
+                      json_pack("{s:I, s:I}", "rules", (json_int_t)rules.rules_n, "receivers",
+                                (json_int_t)rules.receivers_n));
+}

@@ -1,0 +1,82 @@
+/* Kith's own API: batches, the undo of commands, references and the registry (docs/changes.md). */
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "spec/batch_file.h"
+#include "spec/service_file.h"
+
+/* What a batch has that cannot be found from here; NULL: nothing. */
+static const char *out_of_reach(const struct batch_file *file)
+{
+    const char *why = NULL;
+
+    for (uint32_t i = 0; i < file->batch.steps_n && !why; i++) {
+        const struct batch_step *step = &file->steps[i];
+
+        why = file->paths[i].len
+                  ? "a service file cannot be read from here: write the service itself after apply:"
+                  : native_beside(&(struct service_file){step->specs, step->specs_n});
+    }
+    return why;
+}
+
+void native_batch(struct exchange *x)
+{
+    struct batch_file file;
+
+    if (!native_file(x, batch_file_read, &file))
+        return;
+    const char *why = out_of_reach(&file);
+    json_t *query = native_query(x);
+
+    if (why)
+        answer_error(x, 400, "bad_request", "%s", why);
+    else if (native_read_object(x, &submit_batch_struct, &file.batch, query))
+        native_ask(x, WIRE_SUBMIT_BATCH, &file.batch, native_accepted);
+    json_decref(query);
+}
+
+void native_undo_command(struct exchange *x)
+{
+    struct change request = {0};
+
+    if (!native_read(x, &change_struct, &request))
+        return;
+    request.kind = COMMAND_KIND_UNDO;
+    if (ulid_parse(&request.command, x->match.args[0]))
+        answer_error(x, 404, "not_found", "there is no command of such an id");
+    else
+        native_ask(x, WIRE_CHANGE, &request, native_accepted);
+}
+
+/* In the peer's order, and whole: these lists have no ids to page by. */
+static void in_order(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    json_t *items = native_items(x, kind, payload);
+
+    if (items)
+        native_answer(x, 200, items);
+}
+
+void native_blame(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_BLAME,
+               &(struct get_blame){.service = x->match.args[0], .limit = BLAME_ENTRIES_MAX_ITEMS},
+               in_order);
+}
+
+void native_refs(struct exchange *x)
+{
+    struct get_refs request = {x->match.args_n ? x->match.args[0] : (struct bytes){0}};
+
+    native_ask(x, WIRE_GET_REFS, &request, in_order);
+}
+
+void native_registry(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_REGISTRY, &(struct get_registry){0}, in_order);
+}
+
+void native_stale(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_REGISTRY, &(struct get_registry){.stale = true}, in_order);
+}

@@ -1,0 +1,460 @@
+/* Kith's own API: what changes something. Each is the message that `kith` sends, and the peer asks who may. */
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "spec/function_keys.h"
+#include "spec/service_file.h"
+#include "wire/gen/bridge.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* ---- commands ---- */
+
+/* A change that anybody could have put together; the peer refuses what is none. */
+void native_submit(struct exchange *x)
+{
+    struct change request = {0};
+
+    if (native_read(x, &change_struct, &request))
+        native_ask(x, WIRE_CHANGE, &request, native_accepted);
+}
+
+/* Of the service that the path names, or of all. */
+static void change(struct exchange *x, enum command_kind kind)
+{
+    struct change request = {0};
+
+    if (!native_read(x, &change_struct, &request))
+        return;
+    request.kind = kind;
+    request.service = x->match.args_n ? x->match.args[0] : (struct bytes){0};
+    native_ask(x, WIRE_CHANGE, &request, native_accepted);
+}
+
+void native_scale(struct exchange *x)
+{
+    change(x, COMMAND_KIND_SCALE);
+}
+
+void native_stop(struct exchange *x)
+{
+    change(x, COMMAND_KIND_STOP);
+}
+
+void native_stop_all(struct exchange *x)
+{
+    change(x, COMMAND_KIND_STOP_ALL);
+}
+
+void native_start(struct exchange *x)
+{
+    change(x, COMMAND_KIND_START);
+}
+
+void native_restart(struct exchange *x)
+{
+    change(x, COMMAND_KIND_RESTART);
+}
+
+void native_rollback(struct exchange *x)
+{
+    change(x, COMMAND_KIND_ROLLBACK);
+}
+
+void native_remove(struct exchange *x)
+{
+    change(x, COMMAND_KIND_RM);
+}
+
+void native_rename(struct exchange *x)
+{
+    change(x, COMMAND_KIND_RENAME);
+}
+
+void native_collect(struct exchange *x)
+{
+    change(x, COMMAND_KIND_COLLECT);
+}
+
+void native_migrate(struct exchange *x)
+{
+    change(x, COMMAND_KIND_MIGRATE);
+}
+
+void native_undo(struct exchange *x)
+{
+    struct change request = {0};
+    struct bytes id = x->match.args[0];
+    char digits[17], end;
+
+    if (!native_read(x, &change_struct, &request))
+        return;
+    snprintf(digits, sizeof(digits), BYTES_FMT, BYTES_ARG(id));
+    request.kind = COMMAND_KIND_UNDO;
+    if (id.len != 16 || sscanf(digits, "%16" SCNx64 "%c", &request.conflict, &end) != 1)
+        answer_error(x, 404, "not_found", "there is no conflict of such an id: it has 16 digits");
+    else
+        native_ask(x, WIRE_CHANGE, &request, native_accepted);
+}
+
+void native_move(struct exchange *x)
+{
+    change(x, COMMAND_KIND_MOVE);
+}
+
+/* The path names a host. */
+static void change_host(struct exchange *x, enum command_kind kind)
+{
+    struct change request = {0};
+
+    if (!native_read(x, &change_struct, &request))
+        return;
+    request.kind = kind;
+    request.node = x->match.args[0];
+    native_ask(x, WIRE_CHANGE, &request, native_accepted);
+}
+
+void native_drain(struct exchange *x)
+{
+    change_host(x, COMMAND_KIND_DRAIN);
+}
+
+void native_undrain(struct exchange *x)
+{
+    change_host(x, COMMAND_KIND_UNDRAIN);
+}
+
+void native_rebalance(struct exchange *x)
+{
+    struct change request = {0};
+
+    if (!native_read(x, &change_struct, &request))
+        return;
+    request.kind = COMMAND_KIND_REBALANCE;
+    native_ask(x, WIRE_CHANGE, &request, native_accepted);
+}
+
+void native_drop_data(struct exchange *x)
+{
+    struct change request = {0};
+
+    if (!native_read(x, &change_struct, &request))
+        return;
+    request.kind = COMMAND_KIND_DROP_DATA;
+    request.service = x->match.args[0];
+    if (ulid_parse(&request.data, x->match.args[1]))
+        answer_error(x, 404, "not_found",
+                     "there are no data of such a lineage: it has 26 characters");
+    else
+        native_ask(x, WIRE_CHANGE, &request, native_accepted);
+}
+
+/* ---- health checks ---- */
+
+/* They take as long as the check's own time-out says, and the peer bounds it. */
+static void check(struct exchange *x, exchange_answered *answered)
+{
+    struct check_now request = {0};
+
+    if (!native_read(x, &check_now_struct, &request))
+        return;
+    request.what = x->match.args[0];
+    x->within_us = NATIVE_TIMEOUT_MAX_US;
+    native_ask(x, WIRE_CHECK_NOW, &request, answered);
+}
+
+/* A path of one instance may name it by its service. */
+static void one_check(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    json_t *items = native_items(x, kind, payload);
+
+    if (items && json_array_size(items) == 1)
+        native_answer(x, 200, json_incref(json_array_get(items, 0)));
+    else if (items)
+        answer_error(x, 409, "rejected", "this service has several instances: name one by its id");
+    json_decref(items);
+}
+
+void native_check_service(struct exchange *x)
+{
+    check(x, native_list);
+}
+
+void native_check_instance(struct exchange *x)
+{
+    check(x, one_check);
+}
+
+void native_run_job(struct exchange *x)
+{
+    native_ask(x, WIRE_RUN_JOB, &(struct run_job){.service = x->match.args[0]}, native_accepted);
+}
+
+/* ---- service files ---- */
+
+/* Programs beside the file are beside nothing here. */
+const char *native_beside(const struct service_file *file)
+{
+    for (uint32_t i = 0; i < file->count; i++) {
+        const struct service_spec *s = &file->specs[i];
+        const struct bytes *programs[] = {s->argv_n ? s->argv + functions_program(s) : NULL,
+                                          s->check.argv_n ? s->check.argv : NULL,
+                                          s->before_start.argv_n ? s->before_start.argv : NULL,
+                                          s->before_stop.argv_n ? s->before_stop.argv : NULL};
+
+        for (size_t k = 0; k < sizeof(programs) / sizeof(programs[0]); k++) {
+            if (programs[k] && programs[k]->len && programs[k]->data[0] == '.')
+                return "a program beside its file (./NAME) cannot be found from here: write its "
+                       "whole path";
+        }
+    }
+    return NULL;
+}
+
+static int read_services(void *ret, struct bytes text, struct arena *mem,
+                         struct spec_errors *errors)
+{
+    return service_file_read(ret, text, mem, errors);
+}
+
+/* The body is a service file. False: it has errors, which are the answer. */
+static bool read_file(struct exchange *x, struct service_file *ret)
+{
+    bool read = native_file(x, read_services, ret);
+    const char *why = read ? native_beside(ret) : NULL;
+
+    if (why)
+        answer_error(x, 400, "bad_request", "%s", why);
+    return read && !why;
+}
+
+void native_validate(struct exchange *x)
+{
+    struct service_file file;
+    json_t *names = json_array();
+
+    if (!read_file(x, &file)) {
+        json_decref(names);
+        return;
+    }
+    for (uint32_t i = 0; i < file.count; i++)
+        json_array_append_new(
+            names, json_stringn((const char *)file.specs[i].name.data, file.specs[i].name.len));
+    native_answer(x, 200, json_pack("{s:o}", "services", names));
+}
+
+void native_what_if_applied(struct exchange *x)
+{
+    struct service_file file;
+
+    if (read_file(x, &file))
+        native_ask(x, WIRE_GET_WHAT_IF,
+                   &(struct get_what_if){.specs = file.specs, .specs_n = file.count}, native_one);
+}
+
+void native_apply(struct exchange *x)
+{
+    struct apply request = {0};
+    struct service_file file;
+    json_t *query = native_query(x);
+
+    if (read_file(x, &file) && native_read_object(x, &apply_struct, &request, query)) {
+        request.specs = file.specs;
+        request.specs_n = file.count;
+        native_ask(x, WIRE_APPLY, &request, native_accepted);
+    }
+    json_decref(query);
+}
+
+/* ---- endpoints that Kith did not start ---- */
+
+/* Encodes each; what they lack is said by the answer. */
+static bool read_many(struct exchange *x, const json_t *list, struct register_endpoints *ret)
+{
+    struct bytes *encoded = arena_array(&x->mem, json_array_size(list), sizeof(*encoded));
+    struct wire_error err;
+    json_t *item;
+    size_t i;
+
+    json_array_foreach(list, i, item)
+    {
+        struct register_endpoint one = {0};
+        struct buf out = {0};
+
+        if (!native_read_object(x, &register_endpoint_struct, &one, item))
+            return false;
+        if (!one.service.len || wire_check(&register_endpoint_struct, &one, &err)) {
+            answer_error(x, 400, "bad_request", "registration %zu: %s", i,
+                         one.service.len ? err.why : "it needs the name of its service");
+            return false;
+        }
+        register_endpoint_encode(&out, &one);
+        encoded[i] = arena_bytes(&x->mem, buf_bytes(&out));
+        buf_deinit(&out);
+    }
+    ret->endpoints = encoded;
+    ret->endpoints_n = (uint32_t)json_array_size(list);
+    return true;
+}
+
+static void register_many(struct exchange *x, const json_t *list)
+{
+    struct register_endpoints request = {0};
+    json_t *query = native_query(x);
+
+    if (json_array_size(list) == 0)
+        answer_error(x, 400, "bad_request", "there is nothing to register");
+    else if (native_read_object(x, &register_endpoints_struct, &request, query) &&
+             read_many(x, list, &request))
+        native_ask(x, WIRE_REGISTER_ENDPOINTS, &request, native_list);
+    json_decref(query);
+}
+
+void native_register_any(struct exchange *x)
+{
+    json_t *body = native_body(x);
+
+    if (json_is_array(body))
+        register_many(x, body);
+    else if (body)
+        native_register(x);
+    json_decref(body);
+}
+
+void native_register(struct exchange *x)
+{
+    struct register_endpoint request = {0};
+
+    if (!native_read(x, &register_endpoint_struct, &request))
+        return;
+    if (x->match.args_n)
+        request.name = x->match.args[0];
+    if (!request.service.len)
+        answer_error(x, 400, "bad_request", "a registration needs the name of its service");
+    else
+        native_ask(x, WIRE_REGISTER_ENDPOINT, &request, native_one);
+}
+
+void native_deregister(struct exchange *x)
+{
+    struct deregister_endpoint request = {0};
+
+    if (!native_read(x, &deregister_endpoint_struct, &request))
+        return;
+    request.name = x->match.args[0];
+    native_ask(x, WIRE_DEREGISTER_ENDPOINT, &request, native_one);
+}
+
+void native_report(struct exchange *x)
+{
+    struct report_endpoint request = {0};
+
+    if (!native_read(x, &report_endpoint_struct, &request))
+        return;
+    request.name = x->match.args[0];
+    native_ask(x, WIRE_REPORT_ENDPOINT, &request, native_one);
+}
+
+/* ---- sessions ---- */
+
+void native_end_session(struct exchange *x)
+{
+    struct bytes id = x->match.args[0];
+    struct end_session request;
+
+    if (ulid_parse(&request.id, id) != 0)
+        answer_error(x, 400, "bad_request", BYTES_FMT " is no session's ID", BYTES_ARG(id));
+    else
+        native_ask(x, WIRE_END_SESSION, &request, native_one);
+}
+
+void native_end_bridge(struct exchange *x)
+{
+    native_ask(x, WIRE_END_BRIDGE, &(struct end_bridge){.name = x->match.args[0]}, native_one);
+}
+
+void native_export_bridge(struct exchange *x)
+{
+    struct export_bridge request = {0};
+
+    if (!native_read(x, &export_bridge_struct, &request))
+        return;
+    request.name = x->match.args[0];
+    native_ask(x, WIRE_EXPORT_BRIDGE, &request, native_one);
+}
+
+void native_put_realm(struct exchange *x)
+{
+    struct put_realm request = {0};
+
+    if (!native_read(x, &put_realm_struct, &request))
+        return;
+    request.name = x->match.args[0];
+    native_ask(x, WIRE_PUT_REALM, &request, native_one);
+}
+
+void native_drop_realm(struct exchange *x)
+{
+    native_ask(x, WIRE_DROP_REALM, &(struct drop_realm){.name = x->match.args[0]}, native_one);
+}
+
+void native_take_realm(struct exchange *x)
+{
+    struct take_realm request = {0};
+
+    if (!native_read(x, &take_realm_struct, &request))
+        return;
+    request.name = x->match.args[0];
+    native_ask(x, WIRE_TAKE_REALM, &request, native_one);
+}
+
+/* ---- members ---- */
+
+void native_join(struct exchange *x)
+{
+    struct join request = {0};
+
+    if (native_read(x, &join_struct, &request))
+        native_ask(x, WIRE_JOIN, &request, native_one);
+}
+
+void native_leave(struct exchange *x)
+{
+    native_ask(x, WIRE_LEAVE, &(struct leave){0}, native_one);
+}
+
+void native_forget(struct exchange *x)
+{
+    struct forget request = {0};
+
+    if (!native_read(x, &forget_struct, &request))
+        return;
+    request.node = x->match.args[0];
+    native_ask(x, WIRE_FORGET, &request, native_accepted);
+}
+
+/* ---- others ---- */
+
+void native_backup(struct exchange *x)
+{
+    struct backup request = {0};
+
+    if (native_read(x, &backup_struct, &request))
+        native_ask(x, WIRE_BACKUP, &request, native_one);
+}
+
+/* The body is the message, whatever it is. */
+void native_publish(struct exchange *x)
+{
+    struct bytes body = buf_bytes(&x->body);
+    struct publish request = {0};
+    json_t *query = native_query(x);
+
+    if (native_read_object(x, &publish_struct, &request, query)) {
+        request.topic = x->match.args[0];
+        request.payloads = &body;
+        request.payloads_n = 1;
+        native_ask(x, WIRE_PUBLISH, &request, native_one);
+    }
+    json_decref(query);
+}

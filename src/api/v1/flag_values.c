@@ -1,0 +1,168 @@
+/*
+ * The values that feature flags have for a user, out of this host's lookup file: by Kith's own API, and by
+ * OpenFeature's Remote Evaluation Protocol (source: service/openapi.yaml of github.com/open-feature/protocol). The peer
+ * is not asked.
+ */
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "client/held.h"
+#include "store/lookup_flag.h"
+#include "view/flag_fields.h"
+
+#include <stdlib.h>
+
+#define UNREADABLE "the lookup file of this host cannot be read"
+
+static struct flag_asker asker_of(struct bytes user, struct bytes service)
+{
+    return (struct flag_asker){.user = (const char *)user.data,
+                               .service = (const char *)service.data,
+                               .user_len = user.len,
+                               .service_len = service.len};
+}
+
+/* 0, and a new reference in *ret; or an enum lookup_problem. */
+static int evaluate_in(const struct lookup_map *map, struct bytes flag, struct flag_asker *who,
+                       json_t **ret)
+{
+    struct lookup_name name = lookup_name(FLAG_SPACE, 1, (const char *)flag.data, flag.len);
+    char text[FLAG_VALUE_TEXT_MAX + 1];
+    struct flag_choice choice;
+    int problem = lookup_flag(map, &name, who, &choice, text, sizeof(text));
+
+    if (problem)
+        return problem;
+    *ret = flag_fields_choice(flag, &choice, bytes_str(text));
+    return *ret ? 0 : LOOKUP_TORN;
+}
+
+static int evaluate(struct exchange *x, struct flag_asker *who, json_t **ret)
+{
+    struct held_use use;
+    int problem = held_enter(x->hub->held, /* hash= */ 0, &use);
+
+    if (problem)
+        return problem;
+    problem = evaluate_in(use.map, x->match.args[0], who, ret);
+    held_leave(x->hub->held, &use);
+    return problem;
+}
+
+void native_flag_value(struct exchange *x)
+{
+    struct flag_asker who =
+        asker_of(target_get(&x->target, "user"), target_get(&x->target, "service"));
+    json_t *value = NULL;
+    int problem = evaluate(x, &who, &value);
+
+    if (problem == LOOKUP_NONE)
+        answer_error(x, 404, "not_found", "there is no flag " BYTES_FMT,
+                     BYTES_ARG(x->match.args[0]));
+    else if (problem)
+        answer_error(x, 503, "not_readable", UNREADABLE);
+    else
+        native_answer(x, 200, value);
+}
+
+/* ---- OFREP ---- */
+
+/* `code` NULL: of the server, which has none. */
+static void fail(struct exchange *x, unsigned status, const char *code, const char *details)
+{
+    const char *key = x->match.args_n && code ? arena_str(&x->mem, x->match.args[0]) : NULL;
+
+    native_answer(
+        x, status,
+        json_pack("{s:s*, s:s*, s:s}", "key", key, "errorCode", code, "errorDetails", details));
+}
+
+/* Numbers are taken as their digits: many applications count their users. False: it is something else. */
+static bool read_name(const json_t *value, struct bytes *ret, struct arena *mem)
+{
+    if (json_is_integer(value))
+        *ret = bytes_str(arena_printf(mem, "%" JSON_INTEGER_FORMAT, json_integer_value(value)));
+    else if (json_is_string(value))
+        *ret = arena_bytes(mem, bytes_str(json_string_value(value)));
+    else
+        return !value || json_is_null(value);
+    return true;
+}
+
+/* False: it cannot be read, which is the answer. */
+static bool read_context(struct exchange *x, struct flag_asker *ret)
+{
+    json_t *body =
+        x->body.len ? json_loadb((const char *)x->body.data, x->body.len, 0, NULL) : json_object();
+    const json_t *context = json_object_get(body, "context");
+    struct bytes user = {0}, service = {0};
+    bool parsed = json_is_object(body);
+    bool good = parsed && (!context || json_is_null(context) || json_is_object(context)) &&
+                read_name(json_object_get(context, "targetingKey"), &user, &x->mem) &&
+                read_name(json_object_get(context, "service"), &service, &x->mem);
+
+    json_decref(body);
+    *ret = asker_of(user, service);
+    if (!parsed)
+        fail(x, 400, "PARSE_ERROR", "the body is not a JSON object");
+    else if (!good)
+        fail(x, 400, "INVALID_CONTEXT",
+             "context is an object, and its targetingKey and service are strings");
+    return good;
+}
+
+void native_ofrep_flag(struct exchange *x)
+{
+    struct flag_asker who;
+    json_t *value = NULL;
+
+    if (!read_context(x, &who))
+        return;
+    int problem = evaluate(x, &who, &value);
+
+    if (problem == LOOKUP_NONE)
+        fail(x, 404, "FLAG_NOT_FOUND", "there is no flag of this name");
+    else if (problem)
+        fail(x, 500, /* code= */ NULL, UNREADABLE);
+    else
+        native_answer(x, 200, value);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* By name, so that the answer and its ETag stay the same when the file is replaced. */
+static json_t *evaluate_all(const struct lookup_map *map, struct flag_asker *who)
+{
+    char name[lookup_room(LOOKUP_NAME_MAX)] = "";
+    json_t *list = json_array(), *value;
+    struct buf names = {0};
+
+    for (uint64_t at = 0; lookup_flag_next(map, &at, name);)
+        buf_append(&names, name, sizeof(name));
+    if (names.len)
+        qsort(names.data, names.len / sizeof(name), sizeof(name), by_name);
+    for (size_t at = 0; at < names.len; at += sizeof(name)) {
+        if (evaluate_in(map, bytes_str((const char *)names.data + at), who, &value) == 0)
+            json_array_append_new(list, value);
+    }
+    buf_deinit(&names);
+    return list;
+}
+
+void native_ofrep_flags(struct exchange *x)
+{
+    struct flag_asker who;
+    struct held_use use;
+
+    if (!read_context(x, &who))
+        return;
+    if (held_enter(x->hub->held, /* hash= */ 0, &use)) {
+        fail(x, 500, /* code= */ NULL, UNREADABLE);
+        return;
+    }
+    native_answer(x, 200, json_pack("{s:o}", "flags", evaluate_all(use.map, &who)));
+    held_leave(x->hub->held, &use);
+    x->tagged = true;
+}

@@ -1,0 +1,90 @@
+/* GET /api/v1/history: docs/history.md. */
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "http/target.h"
+#include "os/clock.h"
+#include "spec/units.h"
+#include "view/view_history.h"
+
+/* Unix milliseconds, or so long ago. False: neither, and the answer says so. Not given: 0. */
+static bool read_time(struct exchange *x, const char *name, int64_t *ret)
+{
+    struct bytes text = target_get(&x->target, name);
+    uint64_t number;
+    int64_t ago_us;
+
+    *ret = 0;
+    if (text.len == 0)
+        return true;
+    if (read_number(text, &number) == 0 && number > 0 && number <= INT64_MAX)
+        *ret = (int64_t)number;
+    else if (units_duration_us(text, &ago_us) == 0)
+        *ret = (clock_wall_us() - ago_us) / KITH_MS;
+    else
+        answer_error(x, 400, "bad_request",
+                     "%s: write how long ago, such as 90m, 6h or 7d, or Unix milliseconds", name);
+    return x->answer.status < 400;
+}
+
+static bool read_step(struct exchange *x, uint32_t *ret)
+{
+    struct bytes text = target_get(&x->target, "step");
+    int64_t step_us = 0;
+
+    if (text.len && (units_duration_us(text, &step_us) || step_us < KITH_SEC ||
+                     step_us > 60 * 24 * KITH_HOUR / 2)) {
+        answer_error(x, 400, "bad_request", "step: write a time such as 10s, 5m or 1h, up to 30d");
+        return false;
+    }
+    *ret = (uint32_t)(step_us / KITH_MS);
+    return true;
+}
+
+static bool read_series(struct exchange *x, struct get_history *q)
+{
+    struct bytes *series = arena_array(&x->mem, TARGET_PARAMS_MAX + 1, sizeof(*series));
+    unsigned at = 0;
+
+    q->series = series;
+    while (target_each(&x->target, "series", &at, &series[q->series_n]))
+        q->series_n += series[q->series_n].len > 0;
+    return true;
+}
+
+static void show(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct history_values values;
+    struct wire_error err;
+
+    (void)kind;
+    if (history_values_decode(&values, payload, &x->mem, &err)) {
+        answer_error(x, 500, "internal", "the peer's answer cannot be read");
+    } else if (bytes_equal_str(target_get(&x->target, "format"), "csv")) {
+        answer_text(x, "text/csv; charset=utf-8", "");
+        view_history_csv(&x->answer.body, &values);
+    } else {
+        view_history_json(answer_json(x), &values);
+    }
+}
+
+void native_history(struct exchange *x)
+{
+    struct get_history q = {.node = target_get(&x->target, "node"),
+                            .forecast = target_flag(&x->target, "forecast"),
+                            .needs = target_flag(&x->target, "needs")};
+    struct bytes format = target_get(&x->target, "format");
+
+    if (format.len && !bytes_equal_str(format, "csv") && !bytes_equal_str(format, "json"))
+        answer_error(x, 400, "bad_request", "format: write json or csv");
+    else if (read_time(x, "from", &q.from_ms) && read_time(x, "to", &q.to_ms) &&
+             read_step(x, &q.step_ms) && read_series(x, &q))
+        native_ask(x, WIRE_GET_HISTORY, &q, show);
+}
+
+void native_give_figures(struct exchange *x)
+{
+    struct give_figures request = {0};
+
+    if (native_read(x, &give_figures_struct, &request))
+        native_ask(x, WIRE_GIVE_FIGURES, &request, native_one);
+}

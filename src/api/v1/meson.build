@@ -1,0 +1,37 @@
+# Kith's own HTTP API, and metrics.
+kith_api_v1_sources = files(
+    'access.c',
+    'alerts.c',
+    'audit.c',
+    'batches.c',
+    'change.c',
+    'changes.c',
+    'flag_values.c',
+    'flags.c',
+    'heals.c',
+    'history.c',
+    'look.c',
+    'message.c',
+    'metrics.c',
+    'metrics_json.c',
+    'native.c',
+    'native_ask.c',
+    'native_routes.c',
+    'pick.c',
+    'secrets.c',
+    'targets.c',
+    'verbs.c',
+)
+kith_api_v1_deps = [
+    kith_auth_dep, kith_base_dep, kith_client_dep, kith_flags_dep, kith_http_dep, kith_os_dep, kith_spec_dep,
+    kith_store_dep, kith_view_dep, kith_wire_dep, cc.find_library('m'), jansson,
+]
+kith_api_v1 = static_library(
+    'kith_api_v1',
+    kith_api_v1_sources,
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    dependencies: kith_api_v1_deps,
+)
+kith_api_v1_dep = declare_dependency(link_with: kith_api_v1, include_directories: kith_inc, dependencies: kith_api_v1_deps)

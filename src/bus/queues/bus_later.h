@@ -1,0 +1,27 @@
+#ifndef KITH_CMD_BUS_LATER_H
+#define KITH_CMD_BUS_LATER_H
+/*
+ * Messages that are to come later: a part of what the service kith-bus does, on a connection of its own. `link` is
+ * set by the caller; a zeroed rest is valid.
+ */
+#include "cmd/kith-bus/bus_verbs.h"
+
+#define LATER_PULL   64
+#define LATER_PLACES 256
+
+struct later {
+    struct nats *link;
+    struct later_place { /* of a message that was passed on, until that is acknowledged */
+        uint64_t token;
+        char ack[300];
+    } places[LATER_PLACES];
+    size_t n;
+    uint64_t rounds; /* makes tokens new */
+    struct bus_pull pull;
+};
+
+void later_ask(struct later *t); /* for more, if there is room */
+void later_take(struct later *t, const struct nats_frame *f);
+void later_forget(struct later *t); /* no answers come any more */
+
+#endif

@@ -1,0 +1,158 @@
+#include "bus/rpc/daemon/bus_caller.h"
+
+#include "cmd/kith/ask.h"
+#include "control/catalog/bus.h" /* BUS_ALIVE */
+#include "os/file.h"
+#include "spec/encoding.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define INPUT_MAX (8u << 20)
+#define NOBODY    503
+#define SETTLE_US (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
+
+/* Whoever was called itself calls others in the time that it has left. */
+void caller_renew(struct caller *c)
+{
+    const char *deadline = getenv("KITH_DEADLINE");
+    int64_t left_ms = deadline ? strtoll(deadline, NULL, 10) - ask_wall_ms() : BUS_USUAL_MS;
+    int64_t most_ms = ask_timeout_ms(c->bus.k, BUS_USUAL_MS);
+
+    c->until_us = ask_now() + (left_ms < most_ms ? left_ms : most_ms) * KITH_MS;
+}
+
+void caller_hear_signs(struct nats *n)
+{
+    const char *name = nats_chunks(n);
+    struct buf all = {0};
+
+    if (getenv("KITH_MESSAGES_NAME")) /* services may not */
+        return;
+    /* Below the inbox, as the last word of this name is. */
+    buf_printf(&all, BUS_ALIVE "%.*s>", (int)(strrchr(name, '.') + 1 - name), name);
+    nats_subscribe(n, buf_cstr(&all), "");
+    buf_deinit(&all);
+}
+
+int caller_open(struct caller *c, struct kith *k)
+{
+    c->bus.k = k;
+    caller_renew(c);
+    int status = bus_open_roaming(&c->bus, k, /* turn= */ 0);
+
+    if (status)
+        return status;
+    if (!getenv("KITH_MESSAGES")) /* services cannot ask what there is */
+        bus_learn_functions(k, NULL, &c->book);
+    caller_hear_signs(c->bus.nats);
+    return KITH_DONE;
+}
+
+int caller_move(struct caller *c)
+{
+    c->bus.until_us = c->until_us;
+    int status = bus_open_again(&c->bus);
+
+    if (status == KITH_DONE)
+        caller_hear_signs(c->bus.nats);
+    c->settled_us = ask_now() + SETTLE_US;
+    return status;
+}
+
+void caller_close(struct caller *c)
+{
+    bus_close(&c->bus);
+    function_book_deinit(&c->book);
+    buf_deinit(&c->headers);
+}
+
+void caller_post(struct caller *c, const char *function, const char *text, uint64_t token)
+{
+    kith_time left_us = c->until_us - ask_now();
+
+    buf_reset(&c->headers);
+    /* Headers take servers longer than a small payload: the usual time goes without saying. */
+    if (left_us > BUS_USUAL_MS * KITH_MS || left_us < (BUS_USUAL_MS - 1000) * KITH_MS)
+        buf_printf(&c->headers, BUS_TIMEOUT ": %lld\r\n",
+                   (long long)(left_us > 0 ? left_us / KITH_MS : 0));
+    bus_trace_write(&c->headers, ask_trace());
+    nats_post(c->bus.nats,
+              (struct nats_message){.subject = bytes_str(function),
+                                    .headers = buf_bytes(&c->headers),
+                                    .payload = bytes_str(text),
+                                    .call = true},
+              token);
+}
+
+bool caller_is_sign(const struct nats *n, const struct nats_frame *f, uint64_t *token)
+{
+    size_t before = strlen(BUS_ALIVE);
+
+    return bytes_starts(f->subject, bytes_str(BUS_ALIVE)) &&
+           nats_token(n,
+                      &(struct nats_frame){
+                          .subject = bytes_of(f->subject.data + before, f->subject.len - before)},
+                      token);
+}
+
+bool caller_may_repeat(const struct caller *c, const char *function)
+{
+    return function_may_repeat(function_book_find(&c->book, bytes_str(function)));
+}
+
+bool caller_is_early(const struct caller *c, const char *function, const struct nats_frame *f)
+{
+    return nats_frame_status(f) == NOBODY && ask_now() < c->settled_us &&
+           caller_may_repeat(c, function);
+}
+
+/* What JetStream answers to a message that it has kept. Only older servers write the blank. */
+bool caller_is_receipt(const struct nats_frame *f)
+{
+    char start[160], end = 0;
+
+    snprintf(start, sizeof(start), BYTES_FMT, BYTES_ARG(f->payload));
+    return !f->headers.len &&
+           sscanf(start, "{\"stream\":\"%*[^\"]\", \"seq\":%*[0-9]%c", &end) == 1 && end == '}';
+}
+
+bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
+                       struct buf *why)
+{
+    struct bytes says = nats_frame_header(nats_frame_lines(f->headers), "Nats-Service-Error");
+    const struct known_function *known = function_book_find(&c->book, bytes_str(function));
+
+    if (nats_frame_status(f) == NOBODY && known)
+        buf_printf(why, "nobody answers it now: `kith service %s` may say why",
+                   (const char *)known->service.data);
+    else if (nats_frame_status(f))
+        buf_str(why, "nobody answers it: `kith functions` lists what there is");
+    else if (says.len)
+        buf_append(why, says.data, says.len);
+    else if (caller_is_receipt(f))
+        buf_str(why, CALLER_KEPT);
+    return why->len > 0;
+}
+
+json_t *caller_parse(struct kith *k, const char *text, size_t len)
+{
+    json_error_t error;
+    json_t *ret = json_loadb(text, len, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
+
+    if (!ret)
+        kith_usage(k, "that is no JSON: %s, in column %d; in a shell write '{\"a\": 1}'",
+                   error.text, error.column);
+    return ret;
+}
+
+int caller_read_input(struct buf *ret, const char *path)
+{
+    int r = file_read(ret, strcmp(path, "-") == 0 ? "/dev/stdin" : path, INPUT_MAX);
+
+    if (r == FILE_TOO_LONG)
+        return kith_failed("%s is longer than 8 MiB", path);
+    encoding_make_plain(ret);
+    return r ? kith_failed("cannot read %s", path) : KITH_DONE;
+}

@@ -1,0 +1,47 @@
+#ifndef KITH_CMD_BUS_CALLER_H
+#define KITH_CMD_BUS_CALLER_H
+/*
+ * What `kith call` and `kith call many` share: the connection, sending a call, and knowing when it is lost. A call
+ * that is lost is sent again only if its function is pure or idempotent. Rules share what needs no `struct caller`.
+ */
+#include "bus/rpc/call_watch.h"
+#include "bus/rpc/function_book.h"
+#include "cmd/kith-bus/bus_verbs.h"
+
+#define CALLER_GONE "who worked on it is gone; it may have been done"
+#define CALLER_KEPT                                                                                \
+    "a queue or stream takes that subject, and has kept this as a message: give the function another name"
+
+struct caller {
+    struct bus_link bus; /* without a connection once no server could be reached */
+    struct function_book book;
+    kith_time until_us;
+    kith_time settled_us; /* workers that lost the same server are back by then */
+    struct buf headers;
+    uint64_t tokens;
+};
+
+int caller_open(struct caller *c, struct kith *k);
+void caller_close(struct caller *c);
+void caller_renew(struct caller *c); /* the next call has its whole time */
+/* Its server is lost: goes to another one. No answer to a former call comes there. */
+int caller_move(struct caller *c);
+
+void caller_post(struct caller *c, const char *function, const char *text, uint64_t token);
+/* Has the connection hear signs of life for its calls; and whether this is one, for the call with *token. */
+void caller_hear_signs(struct nats *n);
+bool caller_is_sign(const struct nats *n, const struct nats_frame *f, uint64_t *token);
+/* It may be called once more when nobody knows whether it was done. */
+bool caller_may_repeat(const struct caller *c, const char *function);
+/* Nobody answers it, but that may be since its workers are changing their server, too: it is to be sent again. */
+bool caller_is_early(const struct caller *c, const char *function, const struct nats_frame *f);
+bool caller_is_receipt(const struct nats_frame *f); /* no result, but CALLER_KEPT */
+/* Why it is no result; false: it is one. */
+bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
+                       struct buf *why);
+
+/* NULL: it has been said. */
+json_t *caller_parse(struct kith *k, const char *text, size_t len);
+int caller_read_input(struct buf *ret, const char *path); /* a file, or standard input: - */
+
+#endif

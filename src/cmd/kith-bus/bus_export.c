@@ -1,0 +1,63 @@
+/* `kith bridge export` with streams or queues: the same, and a warning for each name that would export nothing. Only
+ * the message bus knows which there are. */
+#include "cmd/kith-bus/bus_verbs.h"
+#include "control/catalog/patterns.h"
+#include "wire/gen/bridge.h"
+
+/* Whether a stream, or a queue, has a name like this. */
+static bool is_there(const json_t *streams, struct bytes pattern, bool queue)
+{
+    const json_t *info;
+    size_t i;
+
+    json_array_foreach(streams, i, info)
+    {
+        const char *name =
+            json_string_value(json_object_get(json_object_get(info, "config"), "name"));
+
+        if (name && bus_is_queue(info) == queue && patterns_match(&pattern, 1, bytes_str(name)))
+            return true;
+    }
+    return false;
+}
+
+static void warn_of(struct kith *k, const json_t *streams, bool queue)
+{
+    const char *kind = queue ? "queue" : "stream", *other = queue ? "stream" : "queue";
+    const struct bytes *names;
+    uint32_t n = 0;
+
+    args_texts(&k->args, queue ? FLAG_QUEUES : FLAG_STREAMS, EXPORT_BRIDGE_STREAMS_MAX,
+               EXPORT_BRIDGE_STREAMS_MAX_ITEMS, &names, &n, &k->mem);
+    for (uint32_t i = 0; i < n; i++) {
+        if (is_there(streams, names[i], queue))
+            continue;
+        if (is_there(streams, names[i], !queue))
+            kith_tell("warning: " BYTES_FMT " is a %s, not a %s: export it with --%ss",
+                      BYTES_ARG(names[i]), other, kind, other);
+        else
+            kith_tell("warning: there is no %s " BYTES_FMT " yet: it is exported once it is made",
+                      kind, BYTES_ARG(names[i]));
+    }
+}
+
+int bus_export(struct kith *k)
+{
+    struct bus_link b = {0};
+    int status = kith_bridge_export_here(k);
+
+    if (status)
+        return status;
+    json_t *streams = bus_open_quietly(&b, k) ? bus_list_streams(&b) : NULL;
+
+    if (streams) {
+        warn_of(k, streams, /* queue= */ false);
+        warn_of(k, streams, /* queue= */ true);
+    } else {
+        kith_tell("warning: the message bus could not be asked whether it has these streams and "
+                  "queues: `kith messages` shows whether it runs");
+    }
+    json_decref(streams);
+    bus_close(&b);
+    return KITH_DONE;
+}

@@ -1,0 +1,38 @@
+#ifndef KITH_CMD_BUS_HOLDER_H
+#define KITH_CMD_BUS_HOLDER_H
+/*
+ * The verbs of the message bus for who has a token. Before one does something it tells the peer, which either refuses
+ * with the rule that decides, or sees to it that the servers allow it (control/access/bus_holders.h). For everybody
+ * else all of this does nothing.
+ */
+#include "auth/authority.h"
+#include "wire/gen/client.h"
+
+#include <jansson.h>
+
+struct bus_link;
+struct kith;
+
+struct bus_holder { /* zeroed: it has no token */
+    bool is;
+    struct access_rule
+        need; /* the last one that was allowed; its name is `name`. Right 0: none yet */
+    uint8_t name[ACCESS_OBJECT_NAME_MAX];
+    char edition[BUS_EDITION_MAX + 1]; /* of its rights, that the server was last found to have */
+};
+
+/* Its key, when a verb begins. Those that use single topics and streams say later which; all others need `run` on
+ * everything. NULL: *ret_status, and it has been said. */
+const struct bus *bus_holder_first_key(struct kith *k, int *ret_status);
+/* Its key, for what it needed last. NULL: there is none now; *ret_refused: nor later, which has been said. */
+const struct bus *bus_holder_key(struct kith *k, const struct bus_holder *h, bool *ret_refused);
+
+/* Before it publishes to a subject, also one of JetStream. An exit status; KITH_FAILED has been said. It may wait, and
+ * drops messages that come meanwhile. */
+int bus_need_subject(struct bus_link *b, struct bytes subject);
+/* The same for all functions of a request of `kith call many`. */
+int bus_need_calls(struct bus_link *b, const json_t *request);
+/* For what one can do without: whether it would be allowed. It says nothing but that the peer cannot be asked. */
+bool bus_may(struct bus_link *b, enum access_right right, struct access_object on);
+
+#endif

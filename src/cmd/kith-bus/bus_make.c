@@ -1,0 +1,287 @@
+/* `kith stream new` and `kith queue new`. */
+#include "base/subject.h"
+#include "cmd/kith-bus/bus_verbs.h"
+#include "cmd/kith/ask.h"
+#include "spec/units.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define DEADLINE_MS 30000
+#define TRIES       5
+#define NS_OF_MS    INT64_C(1000000)
+
+/* As patterns of topics end. */
+static bool has_hash(const char *subject)
+{
+    const char *dot = strrchr(subject, '.');
+
+    return strcmp(dot ? dot + 1 : subject, "#") == 0;
+}
+
+/* Without subjects it takes those that begin with its name. */
+static int subjects_of(struct kith *k, json_t **ret)
+{
+    const char *name = kith_word(k, 0);
+
+    if (bus_check_name(k, name))
+        return KITH_USAGE;
+    if (bus_is_own(name))
+        return kith_usage(k, "%s is a name that Kith uses itself", name);
+    if (strchr(name, '@'))
+        return kith_usage(
+            k,
+            "%s: names with @ are those of other clusters, and appear here once these export them",
+            name);
+    for (int i = 1; kith_word(k, i); i++) {
+        if (!subject_ok(bytes_str(kith_word(k, i))))
+            return kith_usage(
+                k,
+                "%s is no subject: write words with dots between, such as orders.new or "
+                "'orders.>'",
+                kith_word(k, i));
+        if (has_hash(kith_word(k, i)))
+            return kith_usage(k, "%s: on the message bus > stands for all words that follow, not #",
+                              kith_word(k, i));
+    }
+    if (args_has(&k->args, FLAG_PRIORITIES) && kith_word(k, 1))
+        return kith_usage(
+            k, "--priorities: such a queue has subjects of its own, %s.high and so on", name);
+    if (args_has(&k->args, FLAG_PRIORITIES)) {
+        *ret = bus_ranked_subjects(name);
+        return KITH_DONE;
+    }
+    *ret = json_array();
+    for (int i = 1; kith_word(k, i); i++)
+        json_array_append_new(*ret, json_string(kith_word(k, i)));
+    if (!kith_word(k, 1)) {
+        json_array_append_new(*ret, json_string(name));
+        json_array_append_new(*ret, json_sprintf("%s.>", name));
+    }
+    return KITH_DONE;
+}
+
+static int limits_of(struct kith *k, json_t *config)
+{
+    const struct args *a = &k->args;
+    uint64_t bytes = 0;
+
+    if (args_has(a, FLAG_SIZE) &&
+        (units_size_bytes(bytes_str(a->text[FLAG_SIZE]), &bytes) || !bytes || bytes > INT64_MAX))
+        return kith_usage(k, "--size %s: write it with its unit, such as 500MiB or 2GiB",
+                          a->text[FLAG_SIZE]);
+    if (args_has(a, FLAG_LIMIT) && !a->number[FLAG_LIMIT])
+        return kith_usage(k, "--limit 0: it wants one at least");
+    if (bytes)
+        json_object_set_new(config, "max_bytes", json_integer((json_int_t)bytes));
+    if (args_has(a, FLAG_LIMIT))
+        json_object_set_new(config, "max_msgs", json_integer(a->number[FLAG_LIMIT]));
+    if (args_has(a, FLAG_AGE))
+        json_object_set_new(config, "max_age", json_integer(a->number[FLAG_AGE] * NS_OF_MS));
+    return KITH_DONE;
+}
+
+/* One that is there stays as it is: what the command line leaves out is no difference. */
+static int check_same(struct kith *k, const json_t *wanted, const json_t *info, bool queue)
+{
+    static const char *const limits[][2] = {
+        {"max_msgs", "--limit"}, {"max_bytes", "--size"}, {"max_age", "--age"}};
+    const json_t *has = json_object_get(info, "config");
+    const char *name = kith_word(k, 0), *kind = queue ? "queue" : "stream", *differs = NULL;
+
+    if (bus_is_queue(info) != queue)
+        return kith_failed("%s is the name of a %s already", name, queue ? "stream" : "queue");
+    for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++) {
+        const json_t *limit = json_object_get(wanted, limits[i][0]);
+
+        if (limit && !json_equal(limit, json_object_get(has, limits[i][0])))
+            differs = limits[i][1];
+    }
+    if ((kith_word(k, 1) || args_has(&k->args, FLAG_PRIORITIES)) &&
+        !json_equal(json_object_get(wanted, "subjects"), json_object_get(has, "subjects")))
+        differs = kith_word(k, 1) ? "subjects" : "priorities";
+    return differs ? kith_failed(
+                         "the %s %s exists, and its %s cannot be changed: `kith %s %s` shows it",
+                         kind, name, differs, kind, name)
+                   : KITH_DONE;
+}
+
+/* Servers do not say with which stream subjects overlap. */
+static int check_free(struct bus_link *b, const json_t *subjects)
+{
+    const json_t *subject;
+    size_t i;
+
+    json_array_foreach(subjects, i, subject)
+    {
+        json_t *found = bus_ask(b, "STREAM.NAMES", json_pack("{s:O}", "subject", subject));
+        const char *other = json_string_value(json_array_get(json_object_get(found, "streams"), 0));
+        int status = !found  ? KITH_FAILED
+                     : other ? kith_failed("%s overlaps with the subjects of %s%s",
+                                           json_string_value(subject), other,
+                                           bus_is_own(other) ? ", which Kith needs itself" : "")
+                             : KITH_DONE;
+
+        json_decref(found);
+        if (status)
+            return status;
+    }
+    return KITH_DONE;
+}
+
+static int create_new(struct bus_link *b, json_t *config)
+{
+    struct bus_refusal refusal;
+    char what[160];
+
+    snprintf(what, sizeof(what), "STREAM.CREATE.%s", kith_word(b->k, 0));
+    json_t *made = bus_try(b, what, json_incref(config), &refusal);
+
+    json_decref(made);
+    if (made || !refusal.code)
+        return made ? KITH_DONE : KITH_FAILED;
+    if (strstr(refusal.text, BUS_NO_ROOM) && args_has(&b->k->args, FLAG_SIZE))
+        return kith_failed(
+            "--size %s does not fit: each queue and stream reserves its --size of the servers' store, which has 10 GiB unless the file of kith-nats says otherwise",
+            b->k->args.text[FLAG_SIZE]);
+    if (strstr(refusal.text, "overlap") && check_free(b, json_object_get(config, "subjects")))
+        return KITH_FAILED;
+    return kith_failed("%s: %s", kith_word(b->k, 0), refusal.text);
+}
+
+/* Streams forget their oldest messages when they are full, queues refuse new ones. *ranked: it has priorities. */
+static int create(struct bus_link *b, bool queue, json_t *subjects, bool *ranked)
+{
+    const char *name = kith_word(b->k, 0);
+    json_t *config =
+        json_pack("{s:s, s:O, s:s, s:s, s:s, s:i, s:b}", "name", name, "subjects", subjects,
+                  "retention", queue ? "workqueue" : "limits", "discard", queue ? "new" : "old",
+                  "storage", "file", "num_replicas", bus_replicas(b), "allow_direct", 1);
+    struct bus_refusal refusal = {0};
+    char what[160];
+    int status = limits_of(b->k, config);
+
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    json_t *info = status ? NULL : bus_try(b, what, NULL, &refusal);
+
+    *ranked = info ? bus_has_priorities(info) : args_has(&b->k->args, FLAG_PRIORITIES);
+    if (info)
+        status = check_same(b->k, config, info, queue);
+    else if (status == KITH_DONE)
+        status = refusal.code ? create_new(b, config) : KITH_FAILED;
+    json_decref(info);
+    json_decref(config);
+    return status;
+}
+
+static int make(struct kith *k, bool queue, int (*rest)(struct bus_link *b, bool ranked))
+{
+    struct bus_link b = {0};
+    json_t *subjects = NULL;
+    bool ranked = false;
+    int status = subjects_of(k, &subjects);
+
+    if (status == KITH_DONE)
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
+    if (status == KITH_DONE && bus_growing_told(&b, bytes_str(kith_word(k, 0))))
+        status = KITH_FAILED; /* it would be in the way of the one that comes back */
+    if (status == KITH_DONE)
+        status = bus_announce(&b, queue ? BUS_CHANGE_KIND_QUEUE_NEW : BUS_CHANGE_KIND_STREAM_NEW);
+    if (status == KITH_DONE)
+        status = create(&b, queue, subjects, &ranked);
+    if (status == KITH_DONE && rest)
+        status = rest(&b, ranked);
+    if (status == KITH_DONE)
+        status = bus_show_stream(&b, kith_word(k, 0), queue);
+    if (status == KITH_DONE)
+        bus_warn_of_version(&b);
+    json_decref(subjects);
+    bus_close(&b);
+    return status;
+}
+
+int bus_stream_new(struct kith *k)
+{
+    return make(k, /* queue= */ false, /* rest= */ NULL);
+}
+
+/* ---- queues ---- */
+
+/* How long a message is waited for after each time that it was handed out: --deadline, then --backoff; the last one
+ * stays. NULL: it is wrong, which has been said. */
+static json_t *waits_of(struct kith *k, int64_t deadline_ms)
+{
+    json_int_t deadline_ns = deadline_ms * NS_OF_MS;
+    json_t *ret = json_pack("[I]", deadline_ns);
+    const struct bytes *texts;
+    uint32_t n;
+    int64_t us = 0;
+    bool ok = args_texts(&k->args, FLAG_BACKOFF, 32, 16, &texts, &n, &k->mem);
+
+    for (uint32_t i = 0; ok && i < n; i++) {
+        ok = units_duration_us(texts[i], &us) == 0 && us >= KITH_MS;
+        json_array_append_new(ret, json_integer(us * 1000));
+    }
+    if (ok)
+        return ret;
+    json_decref(ret);
+    kith_usage(k, "--backoff: write times with their units, such as 10s,1m,10m");
+    return NULL;
+}
+
+static int add_workers(struct bus_link *b, bool ranked)
+{
+    struct kith *k = b->k;
+    const char *name = kith_word(k, 0);
+    int64_t tries = args_has(&k->args, FLAG_TRIES) ? k->args.number[FLAG_TRIES] : TRIES;
+    int64_t deadline_ms =
+        args_has(&k->args, FLAG_DEADLINE) ? k->args.number[FLAG_DEADLINE] : DEADLINE_MS;
+    char what[200];
+    json_int_t deadline_ns = deadline_ms * NS_OF_MS;
+    json_t *waits = waits_of(k, deadline_ms);
+
+    if (!waits)
+        return KITH_USAGE;
+    if (json_array_size(waits) > 1 && tries <= 2)
+        kith_tell("warning: --backoff is used from three tries on");
+    else if (json_array_size(waits) > 1 && json_array_size(waits) >= (size_t)tries)
+        kith_tell("warning: with %lld tries only the first %lld times of --backoff are used",
+                  (long long)tries, (long long)tries - 2);
+    while (json_array_size(waits) > 1 &&
+           json_array_size(waits) >= (size_t)tries) /* servers want fewer */
+        json_array_remove(waits, json_array_size(waits) - 1);
+    json_t *config =
+        json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:i}", "durable_name", BUS_WORKERS, "ack_policy",
+                  "explicit", "deliver_policy", "all", "replay_policy", "instant", "ack_wait",
+                  deadline_ns, "max_deliver", (json_int_t)tries, "max_ack_pending", 10000);
+
+    if (json_array_size(waits) > 1)
+        json_object_set(config, "backoff", waits);
+    json_decref(waits);
+    int status = KITH_DONE;
+
+    for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
+        if (!ranked && *bus_rank_end(i))
+            continue;
+        snprintf(what, sizeof(what), BUS_WORKERS "%s", bus_rank_end(i));
+        json_object_set_new(config, "durable_name", json_string(what));
+        if (ranked)
+            json_object_set_new(config, "filter_subject",
+                                json_sprintf("%s.%s", name, bus_rank_priority(i)));
+        snprintf(what, sizeof(what), "%s." BUS_WORKERS "%s", name, bus_rank_end(i));
+        status = bus_do(b, "CONSUMER.DURABLE.CREATE", what,
+                        json_pack("{s:s, s:O}", "stream_name", name, "config", config));
+    }
+    json_decref(config);
+    return status ? status : bus_dead_prepare(b);
+}
+
+int bus_queue_new(struct kith *k)
+{
+    if (args_has(&k->args, FLAG_TRIES) && !k->args.number[FLAG_TRIES])
+        return kith_usage(k, "--tries 0: it wants one at least");
+    json_t *waits = waits_of(k, DEADLINE_MS);
+
+    json_decref(waits);
+    return waits ? make(k, /* queue= */ true, add_workers) : KITH_USAGE;
+}

@@ -1,0 +1,317 @@
+/* `kith rule`: which rules there are, and changing them while they run. */
+#include "base/subject.h"
+#include "bus/rules/daemon/bus_rule.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/files.h"
+#include "cmd/kith/object.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* ---- putting them ---- */
+
+/* Each needs its streams now, which is better said to people than to the log of a service. */
+static int check_sources(struct bus_link *b, const struct rule_spec *spec)
+{
+    char stream[80];
+    int status = KITH_DONE;
+
+    for (uint32_t i = 0; status == KITH_DONE && i < spec->from_n; i++)
+        status = bus_rule_stream(b, stream, sizeof(stream), spec->from[i], NULL);
+    return status;
+}
+
+/* Where results go, or what is done. */
+static json_t *target(const struct rule_text *t)
+{
+    struct buf words = {0};
+
+    if (t->to.len || t->routes_n || t->call.len)
+        return object_text(t->to.len ? t->to : t->routes_n ? t->routes[0].name : t->call);
+    for (uint32_t i = 0; i < t->words_n; i++)
+        buf_printf(&words, "%s" BYTES_FMT, i ? " " : "kith ", BYTES_ARG(t->words[i]));
+    json_t *ret = object_text(buf_bytes(&words));
+
+    buf_deinit(&words);
+    return ret;
+}
+
+static json_t *row(const struct rule_spec *spec, const char *change)
+{
+    return json_pack("{s:o, s:o, s:o, s:s*}", "rule", object_text(spec->name), "from",
+                     object_text(spec->from[0]), "to", target(&spec->text), "change", change);
+}
+
+static int put(struct bus_link *b, const struct rule_spec *spec, struct arena *mem,
+               const char **change)
+{
+    const char *name = arena_str(mem, spec->name);
+    struct ulid drawn = ask_fresh_id();
+    struct ulid_text id = ulid_text(&drawn);
+    struct bus_stored old = {0};
+    int r = bus_bucket_get(b, &old, BUS_RULES, name, mem);
+    bool since = args_has(&b->k->args, FLAG_SINCE);
+
+    if (spec->text.words_n && bus_rule_do_prepare(b))
+        return KITH_FAILED;
+    if (spec->bucket.len && bus_bucket_prepare(b, arena_str(mem, spec->bucket)))
+        return KITH_FAILED;
+    *change = r                                        ? "new"
+              : since                                  ? "begins again"
+              : bytes_equal(old.payload, spec->source) ? "none"
+                                                       : "changed";
+    if (r == BUS_WRONG)
+        return KITH_FAILED;
+    if (strcmp(*change, "none") == 0)
+        return KITH_DONE;
+    struct bus_letter letter = {
+        .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULES ".%s", name)),
+        .headers = bytes_str(since ? arena_printf(mem, BUS_RULE_SINCE ": %" PRId64 "\r\n",
+                                                  ask_wall_ms() - b->k->args.number[FLAG_SINCE])
+                                   : ""),
+        .payload = spec->source,
+        .id = id.s};
+
+    return bus_store(b, &letter, 1);
+}
+
+int bus_rule_apply(struct kith *k)
+{
+    static const char *const columns[] = {"rule", "from", "to", "change", NULL};
+    struct bus_rules_read read = {0};
+    struct arena mem = {0};
+    struct bus_link b = {0};
+    json_t *rows = json_array();
+    const char *change;
+    int status = files_read_other(kith_word(k, 0), bus_rules_reader, &read, &mem,
+                                  "the rules stay as they are");
+
+    if (status == KITH_DONE)
+        status = bus_open_roaming(&b, k, /* turn= */ 0);
+    for (size_t i = 0; status == KITH_DONE && i < read.n; i++)
+        status = check_sources(&b, &read.specs[i]);
+    if (status == KITH_DONE)
+        status = bus_rule_buckets(&b);
+    if (status == KITH_DONE)
+        status = bus_dead_stream(&b); /* for what cannot be delivered */
+    for (size_t i = 0; status == KITH_DONE && i < read.n; i++) {
+        bus_renew(&b);
+        status = put(&b, &read.specs[i], &mem, &change);
+        if (status == KITH_DONE)
+            json_array_append_new(rows, row(&read.specs[i], change));
+    }
+    if (status == KITH_DONE)
+        status = bus_helper_apply(k, BUS_RULE_HELPER, "rule");
+    bus_close(&b);
+    arena_deinit(&mem);
+    if (status == KITH_DONE)
+        return bus_show_list(k, rows, columns);
+    json_decref(rows);
+    return status;
+}
+
+int bus_rules_reader(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    struct bus_rules_read *r = ret;
+
+    return rule_file_read(&r->specs, &r->n, text, mem, errors);
+}
+
+/* ---- showing them ---- */
+
+static uint64_t number_in(const struct bus_stored *m, const char *header)
+{
+    uint64_t n = 0;
+
+    nats_number_read(&n, nats_frame_header(m->headers, header));
+    return n;
+}
+
+/* Those of the time in which calls are out count until the rule is saved again, or its file is another one. */
+static void add_figures(json_t *to, struct bus_link *b, const char *name, uint64_t revision,
+                        struct arena *mem)
+{
+    static const char *const figures[][2] = {{"taken", "Rule-Taken"},
+                                             {"results", "Rule-Results"},
+                                             {"waiting", "Rule-Waiting"},
+                                             {"late", "Rule-Late"},
+                                             {"keeps", "Rule-Keeps"}};
+    struct bus_stored state = {0}, meanwhile = {0};
+    bool known = bus_bucket_get(b, &state, BUS_RULE_STATE, name, mem) == 0;
+
+    if (bus_bucket_get(b, &meanwhile, BUS_RULE_MARKS,
+                       arena_printf(mem, "%s" BUS_RULE_FIGURES, name), mem) == 0 &&
+        number_in(&meanwhile, "Rule-Revision") == revision &&
+        number_in(&meanwhile, "Rule-Saves") >= number_in(&state, "Rule-Saves")) {
+        state = meanwhile;
+        known = true;
+    }
+    for (size_t i = 0; known && i < sizeof(figures) / sizeof(*figures); i++)
+        json_object_set_new(to, figures[i][0],
+                            json_integer((json_int_t)number_in(&state, figures[i][1])));
+}
+
+/* Its results and calls, and its commands, which die in their queue. */
+static uint64_t dead_of(struct bus_link *b, const char *name, struct arena *mem)
+{
+    return bus_dead_count_of(b, arena_printf(mem, "dead." BUS_RULES ".%s.>", name)) +
+           bus_dead_count_of(
+               b, arena_printf(mem, "dead." BUS_RULE_DO_QUEUE "." BUS_WORKERS "." BUS_RULE_DO ".%s",
+                               name));
+}
+
+static json_t *describe(struct bus_link *b, const struct bus_stored *m, struct arena *mem)
+{
+    const char *name = arena_str(mem, m->subject) + strlen("$KV." BUS_RULES ".");
+    struct bus_rules_read read = {0};
+    struct spec_errors errors;
+
+    spec_errors_init(&errors, name, m->payload, mem);
+    json_t *ret = bus_rules_reader(&read, m->payload, mem, &errors) || read.n != 1
+                      ? json_pack("{s:s, s:s}", "rule", name, "to",
+                                  "its file has errors: of a newer version?")
+                      : row(read.specs, NULL);
+
+    bus_renew(b);
+    add_figures(ret, b, name, m->seq, mem);
+    json_object_set_new(ret, "dead", json_integer((json_int_t)dead_of(b, name, mem)));
+    return ret;
+}
+
+int bus_rule_list(struct kith *k)
+{
+    static const char *const columns[] = {"rule",    "from", "to",   "taken", "results",
+                                          "waiting", "dead", "late", "keeps", NULL};
+    struct arena mem = {0};
+    struct bus_link b = {0};
+    struct bus_stored m = {0};
+    json_t *rows = json_array();
+    int status = bus_open_roaming(&b, k, /* turn= */ 0), r = 0;
+
+    while (status == KITH_DONE && r == 0) {
+        struct bus_refusal refusal = {0};
+
+        if (!m.seq) { /* without a bucket there are no rules */
+            json_t *there = bus_try(&b, "STREAM.INFO.KV_" BUS_RULES, NULL, &refusal);
+
+            json_decref(there);
+            if (!there && refusal.code == 404)
+                break;
+        }
+        r = bus_stored_next(&b, &m, "KV_" BUS_RULES, m.seq + 1, "$KV." BUS_RULES ".*", &mem);
+        if (r == BUS_WRONG)
+            status = KITH_FAILED;
+        else if (r == 0 && !nats_frame_header(m.headers, "KV-Operation").len)
+            json_array_append_new(rows, describe(&b, &m, &mem));
+    }
+    bus_close(&b);
+    arena_deinit(&mem);
+    if (status == KITH_DONE)
+        return bus_show_list(k, rows, columns);
+    json_decref(rows);
+    return status;
+}
+
+/* 0; KITH_FAILED: there is no such rule, which has been said. */
+static int find(struct bus_link *b, struct bus_stored *ret, const char *name, struct arena *mem)
+{
+    if (!subject_is_stream(bytes_str(name)))
+        return kith_failed("%s is no name of a rule", name);
+    int r = bus_bucket_get(b, ret, BUS_RULES, name, mem);
+
+    return r == BUS_NONE ? kith_failed("there is no rule %s: `kith rule list` shows them", name)
+           : r           ? KITH_FAILED
+                         : 0;
+}
+
+int bus_rule_show(struct kith *k)
+{
+    struct arena mem = {0};
+    struct bus_link b = {0};
+    struct bus_stored m = {0};
+    int status = bus_open_roaming(&b, k, /* turn= */ 0);
+
+    if (status == KITH_DONE)
+        status = find(&b, &m, kith_word(k, 0), &mem);
+    if (status == KITH_DONE && object_wanted(k)) {
+        json_t *o = describe(&b, &m, &mem);
+
+        json_object_set_new(o, "file", object_text(m.payload));
+        status = bus_show_one(k, o);
+    } else if (status == KITH_DONE) {
+        buf_append(&k->out, m.payload.data, m.payload.len);
+        status = kith_print(k);
+    }
+    bus_close(&b);
+    arena_deinit(&mem);
+    return status;
+}
+
+static bool is_any_left(struct bus_link *b, struct arena *mem)
+{
+    struct bus_stored m = {0};
+    int r;
+
+    do
+        r = bus_stored_next(b, &m, "KV_" BUS_RULES, m.seq + 1, "$KV." BUS_RULES ".*", mem);
+    while (r == 0 && nats_frame_header(m.headers, "KV-Operation").len);
+    return r != BUS_NONE;
+}
+
+/* What nobody needs is to cost nothing. */
+static int remove_services(struct kith *k)
+{
+    static const char *const names[] = {BUS_RULE_HELPER, BUS_RULE_DO_HELPER};
+    int status = KITH_DONE;
+
+    for (size_t i = 0; status == KITH_DONE && i < 2; i++) {
+        struct change request = {
+            .id = ask_fresh_id(), .kind = COMMAND_KIND_RM, .service = bytes_str(names[i])};
+
+        if (bus_has_service(k, names[i]))
+            ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
+    }
+    return status;
+}
+
+/* The mark goes last: until then a rule of the same name does nothing twice. */
+static int forget(struct bus_link *b, const char *name, struct arena *mem)
+{
+    int status = bus_bucket_erase(b, BUS_RULE_STATE, name, mem);
+
+    if (status == KITH_DONE)
+        status = bus_bucket_erase(b, BUS_RULE_STATE, arena_printf(mem, "%s.>", name), mem);
+    if (status == KITH_DONE)
+        status = bus_bucket_erase(b, BUS_RULE_MARKS, arena_printf(mem, "%s" BUS_RULE_FIGURES, name),
+                                  mem);
+    return status ? status : bus_bucket_erase(b, BUS_RULE_MARKS, name, mem);
+}
+
+int bus_rule_remove(struct kith *k)
+{
+    const char *name = kith_word(k, 0);
+    struct arena mem = {0};
+    struct bus_link b = {0};
+    struct bus_stored m = {0};
+    struct ulid drawn = ask_fresh_id();
+    struct ulid_text id = ulid_text(&drawn);
+    int status = bus_open_roaming(&b, k, /* turn= */ 0);
+
+    if (status == KITH_DONE)
+        status = find(&b, &m, name, &mem);
+    if (status == KITH_DONE)
+        status = bus_store(&b,
+                           &(struct bus_letter){
+                               .subject = m.subject,
+                               .headers = bytes_str("KV-Operation: PURGE\r\nNats-Rollup: sub\r\n"),
+                               .id = id.s},
+                           1);
+    if (status == KITH_DONE)
+        status = forget(&b, name, &mem);
+    if (status == KITH_DONE && !is_any_left(&b, &mem))
+        status = remove_services(k);
+    bus_close(&b);
+    arena_deinit(&mem);
+    return status;
+}

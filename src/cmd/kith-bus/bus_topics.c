@@ -1,0 +1,314 @@
+/*
+ * `kith messages join`: topics of `kith publish` and subjects of the message bus of the same name are one. The service
+ * BUS_TOPICS passes messages on, one way by each of two processes: so neither waits for what the other one does.
+ *
+ * Nothing goes in circles. What came from the bus is marked as such in Kith and not sent to who passes on to the bus;
+ * what came from Kith has the header FROM_KITH there, and is not taken back. Of several who pass on from the bus one
+ * gets each message (a queue group); to the bus there is only one at a time (partition: quorum).
+ *
+ * The daemon's socket is root's: both open it, then are nobody. Whoever loses a connection ends, and is started again.
+ */
+#include "base/mem.h"
+#include "base/subject.h"
+#include "cmd/kith-bus/bus_verbs.h"
+#include "cmd/kith/ask.h"
+
+#include <grp.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define FROM_KITH  "Kith-Topic"
+#define PATTERNS   (BUS_SPEC_SUBSCRIBE_MAX_ITEMS / 2) /* each may be two subjects */
+#define LEASE_MS   10000
+#define RENEW_US   (3 * KITH_SEC)
+#define FLUSH_US   (10 * KITH_SEC)
+#define TOGETHER   PUBLISH_PAYLOADS_MAX_ITEMS
+#define BYTES_MAX  (1u << 20) /* of one request to the peer */
+#define QUIET_US   (60 * KITH_SEC)
+#define NOBODY_UID 65534
+
+#define TEXT(s)                                                                                    \
+    {                                                                                              \
+        (const uint8_t *)(s), sizeof(s) - 1                                                        \
+    }
+
+/* ---- joining ---- */
+
+/* The subjects of all patterns: deploy.# is deploy.> and deploy. */
+static int read_patterns(struct kith *k, struct bytes ret[BUS_SPEC_SUBSCRIBE_MAX_ITEMS],
+                         uint32_t *ret_n)
+{
+    struct buf subject = {0};
+    int status = KITH_DONE;
+
+    *ret_n = 0;
+    for (int i = 0; status == KITH_DONE && i < k->args.words_n; i++) {
+        const char *word = kith_word(k, i);
+
+        if (!subject_of_pattern(&subject, bytes_str(word))) {
+            status = kith_usage(k,
+                                "%s: no subjects of the message bus are like this; write a first "
+                                "word, and # at the end only: deploy.#",
+                                word);
+            break;
+        }
+        struct bytes all = arena_bytes(&k->mem, buf_bytes(&subject));
+
+        ret[(*ret_n)++] = all;
+        if (all.data[all.len - 1] == '>')
+            ret[(*ret_n)++] = bytes_of(all.data, all.len - 2);
+    }
+    buf_deinit(&subject);
+    return status;
+}
+
+int bus_topics_join(struct kith *k)
+{
+    static const struct pair env[] = {{TEXT("KITH_MESSAGES"), TEXT(".")},
+                                      {TEXT("KITH_MESSAGES_NAME"), TEXT(BUS_TOPICS)}};
+    struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS], argv[3 + PATTERNS];
+    uint32_t n, argv_n = 1; /* the program itself is filled in */
+    int status = read_patterns(k, subjects, &n);
+
+    if (status)
+        return status;
+    argv[argv_n++] = bytes_str("messages");
+    argv[argv_n++] = bytes_str("pass");
+    for (int i = 0; i < k->args.words_n; i++)
+        argv[argv_n++] = bytes_str(kith_word(k, i));
+    return bus_run_own(k,
+                       &(struct service_spec){
+                           .name = bytes_str(BUS_TOPICS),
+                           .user = bytes_str("root"), /* of whom it is rid soon */
+                           .partition = PARTITION_QUORUM,
+                           .stop = {.grace_ms = 2000}, /* after a loss the next one waits for it */
+                           .env = env,
+                           .env_n = 2,
+                           .bus = {.uses = true,
+                                   .publish = subjects,
+                                   .publish_n = n,
+                                   .subscribe = subjects,
+                                   .subscribe_n = n}},
+                       argv, argv_n);
+}
+
+/* ---- passing on ---- */
+
+/* The socket lies in the data folder, where one is named, and this process's own is below. */
+int bus_own_peer(struct kith *k)
+{
+    const char *home = getenv("HOME");
+    char *path = arena_printf(&k->mem, "%s/../../../kithd.sock", home ? home : "");
+
+    if (!k->args.text[FLAG_ADDR] && access(path, F_OK) == 0)
+        k->args.text[FLAG_ADDR] = mem_copy(path, strlen(path) + 1);
+    struct ask a = ask_once(k, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
+
+    return a.result == KITH_CLIENT_OK ? KITH_DONE : kith_failed("%s", kith_client_why(k->client));
+}
+
+int bus_be_nobody(void)
+{
+    const struct passwd *nobody = geteuid() == 0 ? getpwnam("nobody") : NULL;
+    uid_t uid = nobody ? nobody->pw_uid : NOBODY_UID;
+    gid_t gid = nobody ? nobody->pw_gid : NOBODY_UID;
+
+    if (geteuid() == 0 && (setgroups(0, NULL) || setgid(gid) || setuid(uid)))
+        return kith_failed("cannot become nobody");
+    return KITH_DONE;
+}
+
+/* What cannot pass is said once a minute at most. */
+static void tell_lost(const struct bytes *name, const char *why)
+{
+    static kith_time next_us;
+
+    if (ask_now() < next_us)
+        return;
+    next_us = ask_now() + QUIET_US;
+    kith_tell(BYTES_FMT " does not pass: %s", BYTES_ARG(*name), why);
+}
+
+/* ---- to the bus ---- */
+
+static void post(struct bus_link *b, const struct topic_delivery *d)
+{
+    struct buf subject = {0}, headers = {0};
+
+    for (size_t i = 0; i < d->topic.len; i++)
+        buf_byte(&subject, d->topic.data[i] == '/' ? '.' : d->topic.data[i]);
+    buf_printf(&headers, FROM_KITH ": " BYTES_FMT "\r\n", BYTES_ARG(d->origin_name));
+    bus_trace_write(&headers, traceparent_of(&d->trace));
+    if (subject_ok(buf_bytes(&subject)))
+        nats_post(b->nats,
+                  (struct nats_message){.subject = buf_bytes(&subject),
+                                        .headers = buf_bytes(&headers),
+                                        .payload = d->payload},
+                  /* token= */ 0);
+    else
+        tell_lost(&d->topic, "a subject has no blanks or quotes");
+    buf_deinit(&subject);
+    buf_deinit(&headers);
+}
+
+/* False: a connection is lost. */
+static bool take_from_kith(struct kith *k, struct bus_link *b, const struct ask *a, uint64_t *taken)
+{
+    struct nats_frame f;
+
+    if (a->result != KITH_CLIENT_OK && a->result != KITH_CLIENT_TIMEOUT)
+        return false;
+    if (a->result == KITH_CLIENT_OK && a->kind == WIRE_DELIVERY) {
+        const struct delivery *d = a->answer;
+
+        for (uint32_t i = 0; i < d->messages_n; i++)
+            post(b, &d->messages[i]);
+        *taken += d->messages_n;
+        if (nats_flush(b->nats, ask_now() + FLUSH_US))
+            return false;
+        ask_tell(k, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
+    }
+    return nats_next(b->nats, &f, /* until_us= */ 0) != NATS_LOST; /* which answers its server */
+}
+
+static int pass_to_bus(struct kith *k, struct bus_link *b)
+{
+    struct bytes patterns[SUBSCRIBE_PATTERNS_MAX_ITEMS];
+    struct subscribe request = {.subscription = 1,
+                                .patterns = patterns,
+                                .patterns_n = (uint32_t)k->args.words_n,
+                                .lease_ms = LEASE_MS,
+                                .for_bus = true};
+    kith_time renew_us = ask_now() + RENEW_US;
+    uint64_t taken = 0;
+    int status;
+
+    for (int i = 0; i < k->args.words_n; i++)
+        patterns[i] = bytes_str(kith_word(k, i));
+    const struct subscribed *is = ask(k, WIRE_SUBSCRIBE, &request, WIRE_SUBSCRIBED, &status);
+
+    if (!is)
+        return status;
+    if (!is->for_bus)
+        return kith_failed("the daemon of this host is older: messages would go in circles");
+    for (;;) {
+        struct ask a = ask_next(k, renew_us);
+
+        if (!take_from_kith(k, b, &a, &taken))
+            return kith_failed("a connection was lost");
+        arena_reset(&k->mem);
+        if (ask_now() < renew_us)
+            continue;
+        ask_tell(k, WIRE_SUBSCRIBE, &request);
+        renew_us = ask_now() + RENEW_US;
+        if (waitpid(-1, NULL, WNOHANG) > 0)
+            return kith_failed("the way back has ended");
+    }
+}
+
+/* ---- from the bus ---- */
+
+struct inward { /* messages of one topic and trace that go to the peer at once */
+    struct kith *k;
+    struct arena mem;
+    struct bytes topic, payloads[TOGETHER];
+    struct ulid trace;
+    uint32_t n;
+    size_t bytes;
+};
+
+static int publish(struct inward *w)
+{
+    struct publish request = {.topic = w->topic,
+                              .payloads = w->payloads,
+                              .payloads_n = w->n,
+                              .bus = true,
+                              .trace = w->trace};
+    int status = KITH_DONE;
+    const struct published *says =
+        w->n ? ask(w->k, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status) : NULL;
+
+    if (says && says->dropped)
+        tell_lost(&w->topic, "this peer publishes more than its budget");
+    w->n = 0;
+    w->bytes = 0;
+    arena_reset(&w->mem);
+    arena_reset(&w->k->mem);
+    return status;
+}
+
+static int take_from_bus(struct inward *w, const struct nats_frame *f)
+{
+    struct ulid trace = traceparent_id(bytes_str(bus_trace_read(f).s));
+    int status = KITH_DONE;
+
+    if (nats_frame_header(nats_frame_lines(f->headers), FROM_KITH).len)
+        return status;
+    if (f->payload.len > PUBLISH_PAYLOADS_MAX || f->subject.len > PUBLISH_TOPIC_MAX) {
+        tell_lost(&f->subject, "a topic's messages have 64 KiB at most");
+        return status;
+    }
+    if (memchr(f->subject.data, '/', f->subject.len)) { /* rights on the bus took it for a letter */
+        tell_lost(&f->subject, "in a topic a / would stand between words");
+        return status;
+    }
+    if (w->n == TOGETHER || w->bytes + f->payload.len > BYTES_MAX ||
+        (w->n && !(bytes_equal(w->topic, f->subject) && ulid_equal(&w->trace, &trace))))
+        status = publish(w);
+    w->trace = trace;
+    if (!w->n)
+        w->topic = arena_bytes(&w->mem, f->subject);
+    w->payloads[w->n++] = arena_bytes(&w->mem, f->payload);
+    w->bytes += f->payload.len;
+    return status;
+}
+
+static int pass_from_bus(struct kith *k, struct bus_link *b)
+{
+    static struct inward w; /* too large for the stack */
+    struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS];
+    uint32_t n;
+    int status = read_patterns(k, subjects, &n);
+
+    w.k = k;
+    for (uint32_t i = 0; status == KITH_DONE && i < n; i++)
+        nats_subscribe(b->nats, arena_str(&k->mem, subjects[i]), BUS_TOPICS);
+    while (status == KITH_DONE) {
+        struct nats_frame f;
+        int r = nats_next(b->nats, &f, w.n ? 0 : ask_now() + KITH_MIN);
+
+        if (r == 0)
+            status = take_from_bus(&w, &f);
+        else if (r == NATS_LATE)
+            status = publish(&w);
+        else
+            status = bus_failed(b, r);
+    }
+    return status;
+}
+
+int bus_topics_pass(struct kith *k)
+{
+    pid_t parent = getpid(), back = fork();
+    struct bus_link b = {0};
+    int status = back < 0 ? kith_failed("cannot start the way back") : bus_own_peer(k);
+
+    if (status == KITH_DONE)
+        status = bus_open(&b, k);
+    if (status == KITH_DONE)
+        status = bus_be_nobody();
+    if (status == KITH_DONE && !back) { /* only now: who becomes another loses this */
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        status = getppid() == parent ? pass_from_bus(k, &b) : KITH_FAILED;
+    } else if (status == KITH_DONE) {
+        status = pass_to_bus(k, &b);
+    }
+    bus_close(&b);
+    return status;
+}

@@ -1,0 +1,355 @@
+#include "cmd/kith-earn/earn_api.h"
+
+#include "cmd/kith/ask.h"
+#include "cmd/kith/login/login.h"
+#include "earn/raw_json.h"
+#include "os/file.h"
+#include "state/hash.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define LINE_MAX_BYTES 4096
+#define KEY_NAME_SIZE  160
+#define HTTP_PORT      "5486"
+#define USUAL_TOKEN    "/var/lib/kith/http.token"
+
+/* ---- where it is ---- */
+
+/* The first line of a file; empty where there is none. */
+static void read_line(struct buf *ret, const char *path)
+{
+    if (file_read(ret, path, LINE_MAX_BYTES) != 0)
+        buf_reset(ret);
+    ret->len = strcspn(buf_cstr(ret), " \t\r\n");
+}
+
+/* The socket's path, or what else -a names; NULL: the usual socket. */
+static const char *peer_of(const struct kith *k)
+{
+    return k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
+}
+
+/* The service takes its own where it has one. People need more rights, and take the daemon's where they can. */
+static const char *token_file_of(struct kith *k, const char *folder)
+{
+    const char *peer = peer_of(k), *slash = peer ? strrchr(peer, '/') : NULL;
+    const char *own = arena_printf(&k->mem, "%s/kith.token", folder), *daemons = USUAL_TOKEN;
+    bool serves = strcmp(k->verb->name, "earn serve") == 0, elsewhere = peer && *peer && !slash;
+
+    if (slash && strcmp(peer, "/run/kith/kithd.sock") != 0)
+        daemons = arena_printf(&k->mem, "%.*s/http.token", (int)(slash - peer), peer);
+    if (elsewhere || (access(own, F_OK) == 0 && (serves || access(daemons, R_OK) != 0)))
+        return own;
+    return daemons;
+}
+
+/* A login is a person's, and ends: the service does not take one that it finds in its user's folder. */
+static const char *given_token(struct kith *k)
+{
+    const char *given = getenv("KITH_TOKEN"), *ret = NULL;
+    bool serves = strcmp(k->verb->name, "earn serve") == 0;
+    struct buf token = {0};
+
+    if ((!serves || (given && *given)) && login_read_token(k, &token))
+        ret = arena_str(&k->mem, buf_bytes(&token));
+    buf_deinit(&token);
+    return ret;
+}
+
+/* A daemon answers HTTP at its own address, unless it was told otherwise. */
+static int ask_url(struct api_place *ret, struct kith *k)
+{
+    const char *peer = peer_of(k);
+    int status;
+
+    if (peer && *peer && !strchr(peer, '/'))
+        return kith_failed("`kith earn` works on a host of the cluster, or with the address of its "
+                           "HTTP API in %s/kith.url and a token in kith.token beside it",
+                           ret->folder);
+    const struct info *info = ask(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
+    const struct member_list *all =
+        info ? ask(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status) : NULL;
+
+    ask_hang_up(k);
+    for (uint32_t i = 0; all && i < all->members_n; i++) {
+        const char *addr = arena_str(&k->mem, all->members[i].addr), *port = strrchr(addr, ':');
+
+        if (port && ulid_equal(&all->members[i].id, &info->id)) {
+            ret->url = arena_printf(&k->mem, "http://%.*s:" HTTP_PORT, (int)(port - addr), addr);
+            return KITH_DONE;
+        }
+    }
+    return all ? kith_failed("this host is no member of a cluster yet") : status;
+}
+
+static int ask_host(struct api_place *ret, struct kith *k)
+{
+    struct api a = {.place = ret};
+    json_t *info = api_json_if(&a, api_ask(&a, "GET", (struct bytes){0}, "/api/v1/info"));
+    int status = KITH_DONE;
+
+    if (info)
+        ret->host = arena_str(&k->mem, bytes_str(text_in(info, "name")));
+    else if (a.fetch.status)
+        status = kith_failed("%s", a.why);
+    else
+        status = kith_failed("%s; if kithd has another --http, write that address into %s/kith.url",
+                             a.why, ret->folder);
+    json_decref(info);
+    fetch_deinit(&a.fetch);
+    return status;
+}
+
+int api_find(struct api_place *ret, struct kith *k)
+{
+    const char *folder = getenv("KITH_EARN_DIR");
+    struct buf url = {0};
+
+    *ret = (struct api_place){.folder = folder && *folder ? folder : EARN_FOLDER};
+    ret->token_file = token_file_of(k, ret->folder);
+    ret->token = given_token(k);
+    if (ret->token && strpbrk(ret->token, "\r\n"))
+        return kith_failed("the token is damaged: it is one line");
+    read_line(&url, arena_printf(&k->mem, "%s/kith.url", ret->folder));
+    url.len -= url.len && url.data[url.len - 1] == '/';
+    ret->url = arena_str(&k->mem, buf_bytes(&url));
+    buf_deinit(&url);
+    int status = *ret->url ? KITH_DONE : ask_url(ret, k);
+
+    return status ? status : ask_host(ret, k);
+}
+
+/* ---- requests ---- */
+
+json_t *api_json(const struct api *a)
+{
+    return a->fetch.body.len ? json_loadb((const char *)a->fetch.body.data, a->fetch.body.len,
+                                          JSON_DECODE_ANY, NULL)
+                             : NULL;
+}
+
+json_t *api_json_if(struct api *a, long status)
+{
+    return status == 200 ? api_json(a) : NULL;
+}
+
+const char *text_in(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+
+    return text ? text : "";
+}
+
+int64_t number_in(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+static void explain(struct api *a)
+{
+    json_t *answer = api_json(a);
+    const char *text = text_in(json_object_get(answer, "error"), "text");
+
+    if (!a->fetch.status)
+        text_keep_printf(a->why, sizeof(a->why), "kithd cannot be asked at %s: %s", a->place->url,
+                         a->fetch.why);
+    else if (a->fetch.status == 403 && !a->place->token && access(a->place->token_file, R_OK) != 0)
+        text_keep_printf(a->why, sizeof(a->why),
+                         "this needs the token in %s, which you cannot read", a->place->token_file);
+    else
+        text_keep(a->why, sizeof(a->why), *text ? bytes_str(text) : buf_bytes(&a->fetch.body));
+    json_decref(answer);
+}
+
+long api_ask(struct api *a, const char *method, struct bytes body, const char *path, ...)
+{
+    struct buf url = {0}, token = {0}, bearer = {0};
+    va_list args;
+
+    buf_str(&url, a->place->url);
+    va_start(args, path);
+    buf_vprintf(&url, path, args);
+    va_end(args);
+    if (a->place->token)
+        buf_str(&token, a->place->token);
+    else /* each time: it may have been renewed */
+        read_line(&token, a->place->token_file);
+    buf_printf(&bearer, "Bearer %s", buf_cstr(&token));
+    fetch_now(&a->fetch,
+              &(struct fetch_request){.method = method,
+                                      .url = buf_cstr(&url),
+                                      .authorization = token.len ? buf_cstr(&bearer) : NULL,
+                                      .body = body,
+                                      .within_us = API_WITHIN_US});
+    if (a->fetch.status / 100 != 2)
+        explain(a);
+    buf_deinit(&url);
+    buf_deinit(&token);
+    buf_deinit(&bearer);
+    return a->fetch.status;
+}
+
+/* ---- keys ---- */
+
+static void decode_value(struct buf *ret, const json_t *entry)
+{
+    const char *text = text_in(entry, "Value");
+    size_t len = strlen(text);
+
+    buf_reset(ret);
+    buf_reserve(ret, len + 1);
+    if (sodium_base642bin(ret->data, len + 1, text, len, NULL, &ret->len, NULL,
+                          sodium_base64_VARIANT_ORIGINAL) != 0)
+        buf_reset(ret);
+}
+
+int key_get(struct api *a, const char *name, struct buf *ret, uint64_t *ret_index)
+{
+    long status = api_ask(a, "GET", (struct bytes){0}, EARN_KEYS "%s", name);
+    json_t *entries = api_json_if(a, status);
+
+    decode_value(ret, json_array_get(entries, 0));
+    if (ret_index)
+        *ret_index = (uint64_t)number_in(json_array_get(entries, 0), "ModifyIndex");
+    json_decref(entries);
+    return status == 200 ? 0 : status == 404 ? KEY_ABSENT : KEY_FAILED;
+}
+
+json_t *key_json(struct api *a, const char *name)
+{
+    return api_json_if(a, api_ask(a, "GET", (struct bytes){0}, EARN_KEYS "%s?raw", name));
+}
+
+json_t *key_folder(struct api *a, const char *folder)
+{
+    long status = api_ask(a, "GET", (struct bytes){0}, EARN_KEYS "%s/?recurse", folder);
+    json_t *entries = api_json_if(a, status), *entry;
+    json_t *ret = entries || status == 404 ? json_object() : NULL;
+    struct buf value = {0};
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        const char *name = strrchr(text_in(entry, "Key"), '/');
+
+        decode_value(&value, entry);
+        if (name)
+            json_object_set_new(ret, name + 1, json_string(buf_cstr(&value)));
+    }
+    buf_deinit(&value);
+    json_decref(entries);
+    return ret;
+}
+
+int key_put(struct api *a, const char *name, struct bytes value, uint64_t index)
+{
+    long status = index == KEY_ANY
+                      ? api_ask(a, "PUT", value, EARN_KEYS "%s", name)
+                      : api_ask(a, "PUT", value, EARN_KEYS "%s?cas=%" PRIu64, name, index);
+
+    if (status != 200)
+        return KEY_FAILED;
+    if (bytes_starts(buf_bytes(&a->fetch.body), bytes_str("true")))
+        return 0;
+    text_keep_printf(a->why, sizeof(a->why), "another host has changed kith/earn/%s meanwhile",
+                     name);
+    return KEY_CHANGED;
+}
+
+int key_put_json(struct api *a, const char *name, const json_t *value, uint64_t index)
+{
+    char *text = json_dumps(value, JSON_COMPACT);
+    int r = key_put(a, name, bytes_str(text), index);
+
+    free(text);
+    return r;
+}
+
+int key_put_stored(struct api *a, const char *name, const struct stored_field *fields,
+                   const void *value, uint64_t index)
+{
+    struct buf text = {0};
+
+    stored_write(&text, fields, value);
+    int r = key_put(a, name, buf_bytes(&text), index);
+
+    buf_deinit(&text);
+    return r;
+}
+
+void api_publish(struct api *a, const char *what, json_t *value)
+{
+    char *text = json_dumps(value, JSON_COMPACT);
+
+    api_ask(a, "POST", bytes_str(text), "/api/v1/topics/earn/%s", what);
+    free(text);
+    json_decref(value);
+}
+
+bool books_get(struct api *a, const struct terms *t, struct cashbook *ret)
+{
+    json_t *all = key_folder(a, "books");
+
+    for (size_t i = 0; all && i < t->accounts_n; i++) {
+        const struct account *account = &t->accounts[i];
+
+        stored_read(&ret[i], sizeof(*ret), cashbook_fields, bytes_str(text_in(all, account->name)));
+        if (ret[i].account != account->id) /* of one that was removed while it was polled */
+            ret[i] = (struct cashbook){.account = account->id};
+    }
+    json_decref(all);
+    return all != NULL;
+}
+
+bool book_put(struct api *a, const char *name, const struct cashbook *b)
+{
+    char key[KEY_NAME_SIZE];
+
+    snprintf(key, sizeof(key), "books/%s", name);
+    return key_put_stored(a, key, cashbook_fields, b, KEY_ANY) == 0;
+}
+
+/* ---- hosts ---- */
+
+json_t *api_hosts(struct api *a)
+{
+    long status = api_ask(a, "GET", (struct bytes){0},
+                          "/api/v1/instances?service=" EARN_SERVICE
+                          "&state=running&fields=node_name,node_state");
+    json_t *all = api_json_if(a, status), *one, *ret = all ? json_array() : NULL;
+    size_t i;
+
+    json_array_foreach(all, i, one)
+    {
+        const char *state = text_in(one, "node_state");
+
+        if (strcmp(state, "alive") == 0 || strcmp(state, "suspect") == 0)
+            json_array_append_new(ret, json_string(text_in(one, "node_name")));
+    }
+    json_decref(all);
+    return ret;
+}
+
+const char *host_for(const json_t *hosts, const char *what)
+{
+    const char *best = "";
+    const json_t *one;
+    uint64_t highest = 0;
+    size_t i;
+
+    json_array_foreach(hosts, i, one)
+    {
+        uint64_t score = hash64_pair(bytes_str(what), bytes_str(json_string_value(one)));
+
+        if (score >= highest) {
+            highest = score;
+            best = json_string_value(one);
+        }
+    }
+    return best;
+}

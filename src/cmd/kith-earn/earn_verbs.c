@@ -1,0 +1,475 @@
+/* The program `kith-earn`: which function does which verb, and the verbs that change something. */
+#include "cmd/kith-earn/earn_serve.h"
+
+#include "cmd/kith-earn/earn_settings.h"
+#include "cmd/kith/ask.h"
+#include "earn/raw_json.h"
+#include "spec/units.h"
+#include "view/rfc3339.h"
+
+#include <limits.h>
+#include <pthread.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define TRIES        5 /* to write the settings, while others do */
+#define LOOK_US      100000
+#define FIRST_POLL_S 8 /* beyond an account's deadline: for the service to start */
+
+static atomic_bool ending;
+
+bool earn_ends(void)
+{
+    return ending;
+}
+
+bool terms_get(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *ret_index)
+{
+    struct buf text = {0};
+    char why[REMARK_SIZE] = "it is no JSON";
+    int r = key_get(a, "settings", &text, ret_index);
+    json_t *settings = r == KEY_ABSENT ? json_object()
+                       : r             ? NULL
+                                       : json_loads(buf_cstr(&text), 0, NULL);
+    bool read = settings && settings_read(ret, settings, why);
+
+    if (!read && r != KEY_FAILED)
+        text_keep_printf(a->why, REMARK_SIZE, "the key kith/earn/settings is wrong: %s", why);
+    if (ret_json)
+        *ret_json = settings;
+    else
+        json_decref(settings);
+    buf_deinit(&text);
+    return read;
+}
+
+/* ---- settings ---- */
+
+/* Changes the settings, and returns an exit status. */
+typedef int settings_edit(struct kith *k, struct api *a, json_t *settings);
+
+static json_t *part_of(json_t *object, const char *name)
+{
+    if (!json_is_object(json_object_get(object, name)))
+        json_object_set_new(object, name, json_object());
+    return json_object_get(object, name);
+}
+
+/* The words from `first` on are KEY=VALUE. */
+static int take_pairs(struct kith *k, json_t *into, int first)
+{
+    static const char *const own[] = {"protocols", "accounts", "protocol", "added"};
+
+    for (int i = first; kith_word(k, i); i++) {
+        const char *word = kith_word(k, i), *equals = strchr(word, '=');
+
+        if (!equals || equals == word)
+            return kith_usage(k, "'%s' is no setting: write KEY=VALUE", word);
+        const char *key = arena_str(&k->mem, bytes_of(word, (size_t)(equals - word)));
+
+        for (size_t n = 0; n < sizeof(own) / sizeof(*own); n++) {
+            if (strcmp(key, own[n]) == 0)
+                return kith_usage(k, "there is no setting '%s'", key);
+        }
+        if (strcmp(key, "secret") == 0 || strcmp(key, "token") == 0 || strcmp(key, "key") == 0)
+            return kith_usage(k,
+                              "all hosts can read the settings: an account's secret belongs into "
+                              "the file " EARN_FOLDER "/NAME, with the mode 0600");
+        if (!equals[1])
+            json_object_del(into, key);
+        else if (json_object_set_new(into, key, json_string(equals + 1)) != 0)
+            return kith_usage(k, "a setting has to be UTF-8");
+    }
+    return KITH_DONE;
+}
+
+/* Settings that are wrong can be mended this way, too. *ret is what they say afterwards. */
+static int change_settings(struct kith *k, struct api *a, settings_edit *edit, struct terms *ret)
+{
+    int r = KEY_CHANGED;
+
+    for (int i = 0; i < TRIES && r == KEY_CHANGED; i++) {
+        char why[REMARK_SIZE];
+        json_t *settings;
+        uint64_t index;
+
+        if (i)
+            ask_pause();
+        terms_get(a, ret, &settings, &index);
+        if (!settings)
+            break;
+        int status = edit(k, a, settings);
+
+        if (status == KITH_DONE && !settings_read(ret, settings, why))
+            status = kith_usage(k, "%s", why);
+        if (status == KITH_DONE)
+            r = key_put_json(a, "settings", settings, index);
+        json_decref(settings);
+        if (status)
+            return status;
+    }
+    return r ? kith_failed("%s", a->why) : KITH_DONE;
+}
+
+static int edit_settings(struct kith *k, struct api *a, json_t *settings)
+{
+    (void)a;
+    if (protocol_named(kith_word(k, 0)) < 0)
+        return take_pairs(k, settings, 0);
+    return take_pairs(k, part_of(part_of(settings, "protocols"), kith_word(k, 0)), 1);
+}
+
+static int set(struct kith *k, struct api *a)
+{
+    struct terms *t = arena_alloc(&k->mem, sizeof(*t));
+    const char *first = kith_word(k, 0);
+    int protocol = protocol_named(first), status = KITH_DONE;
+    json_t *settings;
+
+    if (first && protocol < 0 && !strchr(first, '='))
+        return kith_usage(k, "'%s' is neither KEY=VALUE nor one of " PROTOCOL_NAMES, first);
+    if (k->args.words_n > (protocol >= 0))
+        status = change_settings(k, a, edit_settings, t);
+    if (status)
+        return status;
+    if (!terms_get(a, t, &settings, NULL)) {
+        json_decref(settings);
+        return kith_failed("%s", a->why);
+    }
+    json_t *rows = json_array();
+    const char *service = protocol < 0 ? "" : t->pools[protocol].service;
+
+    settings_list(rows, settings, protocol);
+    json_decref(settings);
+    if (*service && api_ask(a, "GET", (struct bytes){0}, "/api/v1/services/%s", service) == 404)
+        kith_tell("there is no service %s yet", service);
+    return earn_show_rows(k, rows, (const char *const[]){"setting", "value", "meaning", NULL});
+}
+
+/* ---- accounts ---- */
+
+static bool is_of_this_host(const char *url)
+{
+    const char *host = strstr(url, "://");
+
+    return host && (strncmp(host, "://127.", 7) == 0 || strncmp(host, "://localhost", 12) == 0 ||
+                    strncmp(host, "://[::1]", 8) == 0);
+}
+
+static int edit_added(struct kith *k, struct api *a, json_t *settings)
+{
+    const char *name = kith_word(k, 0), *protocol = kith_word(k, 1);
+    json_t *account = part_of(part_of(settings, "accounts"), name);
+
+    if (protocol_named(protocol) < 0)
+        return kith_usage(k, "there is no protocol '%s': write " PROTOCOL_NAMES, protocol);
+    if (!account)
+        return kith_usage(k, "an account's name has lower-case letters, digits and dashes");
+    if (json_object_size(account) && strcmp(text_in(account, "protocol"), protocol) != 0)
+        return kith_failed("%s is an account of %s: remove it first, or take another name", name,
+                           text_in(account, "protocol"));
+    if (!json_object_size(account))
+        json_object_update_new(account, json_pack("{s:s,s:o}", "protocol", protocol, "added",
+                                                  json_sprintf("%lld", (long long)ask_wall_ms())));
+    int status = take_pairs(k, account, 2);
+    const char *host = text_in(account, "host");
+
+    if (!*host && is_of_this_host(text_in(account, "url")))
+        json_object_set_new(account, "host", json_string(a->place->host));
+    else if (status == KITH_DONE && *host && strcmp(host, "any") != 0 &&
+             api_ask(a, "GET", (struct bytes){0}, "/api/v1/members/%s", host) == 404)
+        return kith_failed("there is no host %s: `kith members` lists them", host);
+    return status;
+}
+
+/* Who may use the daemon's socket, and read its token. */
+static const char *daemons_user(const struct kith *k)
+{
+    const char *peer = k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
+    struct stat s;
+    const struct passwd *user = peer && stat(peer, &s) == 0 ? getpwuid(s.st_uid) : NULL;
+
+    return user ? user->pw_name : "root";
+}
+
+static int start_service(struct kith *k, struct api *a)
+{
+    const char *folder = getenv("KITH_EARN_DIR");
+    char self[PATH_MAX] = "";
+    long status = api_ask(a, "GET", (struct bytes){0}, "/api/v1/services/" EARN_SERVICE);
+    json_t *found = api_json_if(a, status);
+    bool runs = strcmp(text_in(found, "desired"), "running") == 0;
+
+    json_decref(found);
+    if (runs)
+        return KITH_DONE;
+    if (readlink("/proc/self/exe", self, sizeof(self) - 1) <= 0)
+        return kith_failed("cannot tell where this program is");
+    json_t *file =
+        json_pack("{s:s,s:s,s:s,s:{s:[s,s,s]},s:{s:s*},s:{s:[s,s]},s:{s:s,s:s}}", "service",
+                  EARN_SERVICE, "count", "every", "user", daemons_user(k), "run", "exec", self,
+                  "earn", "serve", "env", "KITH_EARN_DIR", folder, "restart", "backoff", "1s", "2s",
+                  "stop", "grace", "20s", "after", "off");
+    char *text = json_dumps(file, 0); /* JSON is YAML */
+
+    status = text ? api_ask(a, "PUT", bytes_str(text), "/api/v1/services") : 0;
+    free(text);
+    json_decref(file);
+    return status == 202 ? KITH_DONE : kith_failed("cannot start " EARN_SERVICE ": %s", a->why);
+}
+
+/* The account as the status has it, once that tells of a later poll than `before`. NULL: it does not yet. */
+static json_t *polled(struct api *a, const char *name, const char *before)
+{
+    json_t *status = key_json(a, "status"), *one, *ret = NULL;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "accounts"), i, one)
+    {
+        if (!ret && strcmp(text_in(one, "account"), name) == 0 &&
+            (strcmp(text_in(one, "polled"), before) > 0 ||
+             strcmp(text_in(one, "state"), "resting") == 0))
+            ret = json_incref(one);
+    }
+    json_decref(status);
+    return ret;
+}
+
+static int tell_first_poll(struct kith *k, struct api *a, const struct account *account,
+                           int64_t tried_s)
+{
+    int usual_ms = (int)(account->deadline_s + FIRST_POLL_S) * 1000;
+    kith_time until_us = ask_now() + ask_timeout_ms(k, usual_ms) * KITH_MS;
+    const char *before = arena_str(&k->mem, bytes_str(rfc3339_text(tried_s * 1000).s));
+    json_t *one;
+
+    while (!(one = polled(a, account->name, before)) && ask_now() < until_us)
+        usleep(LOOK_US);
+    if (one)
+        return earn_show_rows(k, json_pack("[o]", one),
+                              (const char *const[]){"account", "protocol", "host", "currency",
+                                                    "month", "owed", "state", "remark", NULL});
+    kith_tell("%s is added, and was not polled yet: see `kith earn` and `kith service " EARN_SERVICE
+              "`",
+              account->name);
+    return KITH_DONE;
+}
+
+static int add(struct kith *k, struct api *a)
+{
+    struct terms *t = arena_alloc(&k->mem, sizeof(*t));
+    struct cashbook *books = arena_array(&k->mem, ACCOUNTS_MAX, sizeof(*books));
+    int status = change_settings(k, a, edit_added, t);
+    size_t at = 0;
+
+    if (status || (status = start_service(k, a)) != KITH_DONE)
+        return status;
+    while (strcmp(t->accounts[at].name, kith_word(k, 0)) != 0)
+        at++;
+    if (!books_get(a, t, books))
+        return kith_failed("%s", a->why);
+    struct cashbook *book = &books[at];
+
+    if (book->failures) { /* whoever has mended something wants to see at once whether that helped */
+        book->next_s = ask_wall_ms() / 1000;
+        book_put(a, kith_word(k, 0), book);
+    }
+    return tell_first_poll(k, a, &t->accounts[at],
+                           book->failures ? book->tried_s : t->accounts[at].id / 1000 - 1);
+}
+
+static int edit_removed(struct kith *k, struct api *a, json_t *settings)
+{
+    (void)a;
+    if (json_object_del(json_object_get(settings, "accounts"), kith_word(k, 0)) != 0)
+        return kith_failed("there is no account %s", kith_word(k, 0));
+    return KITH_DONE;
+}
+
+static int off(struct kith *k, struct api *a)
+{
+    long status = api_ask(a, "DELETE", (struct bytes){0}, "/api/v1/services/" EARN_SERVICE);
+
+    (void)k;
+    if (status != 202 && status != 404)
+        return kith_failed("%s", a->why);
+    kith_tell("nothing is polled or moved any more; `kith earn add NAME PROTOCOL` begins again");
+    return KITH_DONE;
+}
+
+static int remove_account(struct kith *k, struct api *a)
+{
+    struct terms *t = arena_alloc(&k->mem, sizeof(*t));
+    const char *name = kith_word(k, 0);
+    int status = change_settings(k, a, edit_removed, t);
+
+    if (status)
+        return status;
+    if (api_ask(a, "DELETE", (struct bytes){0}, EARN_KEYS "books/%s", name) != 200 ||
+        api_ask(a, "DELETE", (struct bytes){0}, EARN_KEYS "snapshots/%s/?recurse", name) != 200)
+        return kith_failed("%s is removed, but not what it earned: %s", name, a->why);
+    kith_tell("%s is removed%s", name,
+              t->accounts_n ? "" : "; it was the last, and `kith earn off` ends the service");
+    return KITH_DONE;
+}
+
+/* ---- moves ---- */
+
+enum { WISH_UNHEARD = -1, WISH_UNDER_WAY = -2 };
+
+/* An exit status, once it is over. */
+static int look_at_wish(struct kith *k, struct api *a, struct desk *d, int64_t id)
+{
+    struct buf text = {0};
+    bool read = key_get(a, "desk", &text, NULL) == 0 &&
+                stored_read(d, sizeof(*d), desk_fields, buf_bytes(&text));
+
+    buf_deinit(&text);
+    for (const struct reallocation *r = d->moves; r < d->moves + d->moves_n; r++) {
+        if (r->wish != id)
+            continue;
+        if (reallocation_is_open(r))
+            return WISH_UNDER_WAY;
+        if (r->state != MOVE_DONE)
+            return kith_failed("all was put back, since %s", r->failure);
+        return earn_show_rows(k, json_pack("[o]", reallocation_json(r)),
+                              (const char *const[]){"state", "steps", NULL});
+    }
+    return read && d->wish == id ? kith_failed("nothing moves: %s", d->refusal) : WISH_UNHEARD;
+}
+
+/* Takes `units` over, which may be NULL. */
+static int wish(struct kith *k, struct api *a, json_t *units)
+{
+    int64_t id = ask_wall_ms();
+    json_t *value = json_pack("{s:I,s:o*}", "id", (json_int_t)id, "units", units);
+    struct desk *d = arena_alloc(&k->mem, sizeof(*d));
+    kith_time heard_by_us = ask_now() + (WISH_LASTS_S + 2) * KITH_SEC;
+    kith_time over_by_us = ask_now() + ask_timeout_ms(k, 10 * 60 * 1000) * KITH_MS;
+    json_t *hosts = api_hosts(a);
+    bool runs = json_array_size(hosts) > 0;
+    int r = runs ? key_put_json(a, "wish", value, KEY_ANY) : 0, status;
+
+    json_decref(hosts);
+    json_decref(value);
+    if (!runs || r)
+        return kith_failed("%s", runs ? a->why
+                                      : "the service " EARN_SERVICE
+                                        " does not run: `kith earn add` starts it");
+    while ((status = look_at_wish(k, a, d, id)) < 0) {
+        if (ask_now() > over_by_us)
+            return kith_failed("it is not over yet: `kith earn plan` will tell what came of it");
+        if (status == WISH_UNHEARD && ask_now() > heard_by_us)
+            return kith_failed(
+                "kith-earn did not take it up: another move is under way, or `kith logs " EARN_SERVICE
+                "` tells why");
+        usleep(LOOK_US);
+    }
+    return status;
+}
+
+static int plan(struct kith *k, struct api *a)
+{
+    return args_has(&k->args, FLAG_APPLY) ? wish(k, a, NULL) : earn_show_plan(k, a);
+}
+
+static int move(struct kith *k, struct api *a)
+{
+    json_t *units = json_object();
+
+    for (int i = 0; kith_word(k, i); i++) {
+        const char *word = kith_word(k, i), *equals = strchrnul(word, '=');
+        const char *name = arena_str(&k->mem, bytes_of(word, (size_t)(equals - word)));
+        uint64_t n;
+
+        if (protocol_named(name) < 0 || !*equals || units_whole(bytes_str(equals + 1), &n) ||
+            n > UNITS_MOST || json_object_get(units, name)) {
+            json_decref(units);
+            return kith_usage(k,
+                              "'%s': name each of " PROTOCOL_NAMES
+                              " once at most, with up to %d units, as in golem=3",
+                              word, UNITS_MOST);
+        }
+        json_object_set_new(units, name, json_integer((json_int_t)n));
+    }
+    return wish(k, a, units);
+}
+
+/* ---- the service ---- */
+
+static void on_signal(int number)
+{
+    (void)number;
+    ending = true;
+}
+
+static void *poll_accounts(void *place)
+{
+    poller_run(place);
+    return NULL;
+}
+
+static int serve(struct kith *k, struct api *a)
+{
+    pthread_t poller;
+
+    (void)k;
+    signal(SIGTERM, on_signal);
+    signal(SIGINT, on_signal);
+    if (pthread_create(&poller, NULL, poll_accounts, (void *)a->place) != 0)
+        return kith_failed("cannot start a thread");
+    decider_run(a->place);
+    pthread_join(poller, NULL);
+    return KITH_DONE;
+}
+
+/* An instance's folder lies in the data folder of its daemon, as the socket does unless it is the usual one. */
+static void find_own_peer(struct kith *k)
+{
+    const char *home = getenv("HOME");
+    char *path = arena_printf(&k->mem, "%s/../../../kithd.sock", home ? home : "");
+
+    if (getenv("KITH_INSTANCE") && !k->args.text[FLAG_ADDR] && access(path, F_OK) == 0)
+        k->args.text[FLAG_ADDR] = path;
+}
+
+int kith_earn(struct kith *k)
+{
+    static const struct {
+        const char *name;
+        int (*run)(struct kith *k, struct api *a);
+    } verbs[] = {
+        {"earn add", add},
+        {"earn rm", remove_account},
+        {"earn set", set},
+        {"earn plan", plan},
+        {"earn move", move},
+        {"earn off", off},
+        {"earn serve", serve},
+        {"earn alerts", earn_show_alerts},
+        {"earn report", earn_report},
+        {"earn export", earn_export},
+        {"earn", earn_show},
+    };
+    struct api_place place;
+    struct api a = {.place = &place};
+    size_t i = 0;
+
+    while (verbs[i].run != earn_show && strcmp(verbs[i].name, k->verb->name) != 0)
+        i++;
+    curl_global_init(CURL_GLOBAL_DEFAULT);
+    json_object_seed(0); /* before there are threads */
+    find_own_peer(k);
+    int status = api_find(&place, k);
+
+    if (status == KITH_DONE)
+        status = verbs[i].run(k, &a);
+    fetch_deinit(&a.fetch);
+    curl_global_cleanup();
+    return status;
+}

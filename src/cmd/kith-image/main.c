@@ -1,0 +1,290 @@
+/*
+ * kith-image: brings an image into a host's store (runtime/images.h), with skopeo and umoci; or an artifact.
+ *
+ *     kith-image STORE REFERENCE MOST_BYTES
+ *     kith-image get URL FILE                    is run by the former for an artifact
+ *     kith-image sweep STORE LOGS                removes all that nothing runs, see runner/clean.h
+ *
+ * kith-run calls it. While it works it says on its standard output how that goes, a line at a time; when it ends with
+ * another status than 0, the last line says why: 1, there is no such image, or it is broken; 2, it is this host's or
+ * the registry's trouble, and another host may have it.
+ *
+ * One at a time fetches a reference; others wait, and find it there. What breaks off is gone on with the next time:
+ * skopeo does not fetch again what the layout has.
+ */
+#include "image/image_artifact.h"
+#include "image/image_fetch.h"
+#include "image/image_json.h"
+#include "runtime/images.h"
+#include "runtime/rundir.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#define PROFILE "/usr/share/containers/seccomp.json" /* containers-common, which skopeo stands on */
+
+#define KEPT_SECONDS (7 * 24 * 3600) /* an image that nobody has used for so long is removed */
+
+/* ---- the steps ---- */
+
+/* As docker does: a registry of this host alone needs no certificate. */
+static bool is_of_loopback(const char *reference)
+{
+    return strncmp(reference, "localhost:", 10) == 0 || strncmp(reference, "localhost/", 10) == 0 ||
+           strncmp(reference, "127.", 4) == 0;
+}
+
+static int download(struct fetch *f)
+{
+    const char *name = arena_str(&f->mem, f->reference);
+    bool layout = strncmp(name, IMAGES_OCI, strlen(IMAGES_OCI)) == 0;
+    const char *const argv[] = {"skopeo",
+                                "--debug", /* else it does not say that it waits for the registry */
+                                "copy",
+                                "--quiet",
+                                is_of_loopback(name) ? "--src-tls-verify=false"
+                                                     : "--src-tls-verify=true",
+                                arena_printf(&f->mem, "%s%s", layout ? "" : "docker://", name),
+                                arena_printf(&f->mem, "oci:%s:image", f->layout),
+                                NULL};
+    return fetch_patiently(f, &(struct tool){.argv = argv, .folder = f->fresh});
+}
+
+static int unpack(struct fetch *f)
+{
+    const char *const argv[] = {"umoci",   "raw",
+                                "unpack",  "--keep-dirlinks",
+                                "--image", arena_printf(&f->mem, "%s:image", f->layout),
+                                f->root,   NULL};
+    return fetch_step(f, "unpacks", &(struct tool){.argv = argv, .folder = f->root});
+}
+
+/* All that was written is on disk before the image has its name. */
+static int sync_all(const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd < 0 || syncfs(fd) != 0;
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+static int write_seccomp(const struct fetch *f, struct buf *why)
+{
+    char path[PATH_MAX];
+    struct buf text = {0};
+    if (rundir_path(path, f->store, IMAGES_SECCOMP, NULL) && access(path, F_OK) == 0)
+        return 0;
+    int rc = image_json_seccomp(&text, PROFILE, why) != 0 ||
+             rundir_write(f->store, IMAGES_SECCOMP, buf_bytes(&text), /* sync= */ true) != 0;
+    buf_deinit(&text);
+    return rc;
+}
+
+/* What was unpacked becomes DIGEST, unless another reference has brought that meanwhile. */
+static int settle(struct fetch *f, const struct image_config *config, const char *digest,
+                  bool boxed)
+{
+    char to[PATH_MAX];
+    struct buf text = {0}, why = {0};
+    fetch_remove(f->layout);
+    image_config_encode(&text, config);
+    int rc = (boxed && write_seccomp(f, &why) != 0) || !rundir_path(to, f->store, digest, NULL) ||
+             rundir_write(f->fresh, "config", buf_bytes(&text), /* sync= */ false) != 0 ||
+             chmod(f->fresh, 0755) != 0 || sync_all(f->fresh) != 0 ||
+             (rename(f->fresh, to) != 0 && errno != ENOTEMPTY && errno != EEXIST) ||
+             images_name(f->store, f->reference, digest) != 0;
+    if (rc != 0)
+        fetch_say("cannot keep %s: %s", f->what, why.len > 0 ? buf_cstr(&why) : strerror(errno));
+    fetch_remove(f->fresh);
+    buf_deinit(&text);
+    buf_deinit(&why);
+    return rc == 0 ? FETCH_DONE : FETCH_HOST;
+}
+
+/* By another reference. */
+static bool is_there(const struct fetch *f, const char *digest)
+{
+    char path[PATH_MAX];
+    return rundir_path(path, f->store, digest, "config") && access(path, F_OK) == 0;
+}
+
+static int read_config(struct fetch *f, struct image_config *ret, char digest[IMAGES_DIGEST_MAX])
+{
+    struct buf why = {0};
+    int rc =
+        image_json_config(ret, digest, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_WRONG;
+    if (rc != FETCH_DONE)
+        fetch_say("no %s: %s", f->what, buf_cstr(&why));
+    buf_deinit(&why);
+    return rc;
+}
+
+/* Into f->fresh, or it turns out to be there. */
+static int fill(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
+                bool boxed)
+{
+    if (!boxed)
+        return is_there(f, digest) ? FETCH_DONE : artifact_bring(f);
+    int rc = download(f);
+    if (rc == FETCH_DONE)
+        rc = read_config(f, config, digest);
+    return rc == FETCH_DONE && !is_there(f, digest) ? unpack(f) : rc;
+}
+
+static bool is_nearly_full(const char *folder)
+{
+    struct statvfs disk;
+    return statvfs(folder, &disk) == 0 && disk.f_bavail < disk.f_blocks / 10;
+}
+
+static int bring(struct fetch *f)
+{
+    struct image_config config = {0};
+    char digest[IMAGES_DIGEST_MAX];
+    bool boxed = !images_artifact(f->reference, digest);
+    if (!images_path(f->fresh, f->store, "new-", f->reference, "")) {
+        fetch_say("the data folder's path is too long");
+        return FETCH_HOST;
+    }
+    snprintf(f->layout, sizeof f->layout, "%s/layout", f->fresh);
+    snprintf(f->root, sizeof f->root, "%s/root", f->fresh);
+    mkdir(f->fresh, 0700);
+    fetch_remove(f->root);
+    int rc = fill(f, &config, digest, boxed);
+    if (rc == FETCH_DONE && is_there(f, digest)) {
+        rc = images_name(f->store, f->reference, digest) == 0 ? FETCH_DONE : FETCH_HOST;
+        fetch_remove(f->fresh);
+    } else if (rc == FETCH_DONE) {
+        rc = settle(f, &config, digest, boxed);
+    } else { /* what was downloaded is kept for the next try, where that makes sense */
+        fetch_remove(rc == FETCH_WRONG || is_nearly_full(f->store) ? f->fresh : f->root);
+    }
+    return rc;
+}
+
+/* ---- what nobody uses ---- */
+
+/* Whoever runs an image has its configuration locked; each start sets its time. */
+static bool remove_unused(const char *store, const char *digest, time_t kept, time_t now)
+{
+    char dir[PATH_MAX], config[PATH_MAX], aside[PATH_MAX];
+    struct stat st;
+    if (!rundir_path(dir, store, digest, NULL) || !rundir_path(config, dir, "config", NULL) ||
+        snprintf(aside, sizeof aside, "%s/old-%s", store, digest) >= (int)sizeof aside)
+        return false;
+    int fd = open(config, O_RDONLY | O_CLOEXEC);
+    bool removed = fd >= 0 && fstat(fd, &st) == 0 && now - st.st_mtime >= kept &&
+                   flock(fd, LOCK_EX | LOCK_NB) == 0 && rename(dir, aside) == 0;
+    if (removed)
+        fetch_remove(aside);
+    if (fd >= 0)
+        close(fd);
+    return removed;
+}
+
+/* Images that nobody has used for `kept` seconds. Returns how many that were. */
+static unsigned sweep(const char *store, time_t kept)
+{
+    DIR *d = opendir(store);
+    time_t now = time(NULL);
+    unsigned removed = 0;
+    if (d == NULL)
+        return 0;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        char path[PATH_MAX];
+        struct stat st;
+        if (strncmp(e->d_name, "sha256-", 7) == 0)
+            removed += remove_unused(store, e->d_name, kept, now);
+        else if ((strncmp(e->d_name, "old-", 4) == 0 || strncmp(e->d_name, "new-", 4) == 0) &&
+                 rundir_path(path, store, e->d_name, NULL) && stat(path, &st) == 0 &&
+                 now - st.st_mtime > KEPT_SECONDS)
+            fetch_remove(path);
+    }
+    closedir(d);
+    return removed;
+}
+
+static int sweep_all(const char *store, const char *logs)
+{
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    unsigned images = sweep(store, 0);
+    fprintf(stderr, "removed %s rotated logs and %u images that nothing used\n", logs, images);
+    return 0;
+}
+
+/* ---- */
+
+static int fetch(struct fetch *f)
+{
+    char path[PATH_MAX];
+    struct image found;
+    mkdir(f->store, 0711);
+    if (!images_path(path, f->store, "ref-", f->reference, ".lock")) {
+        fetch_say("the data folder's path is too long");
+        return FETCH_HOST;
+    }
+    int lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (lock < 0) {
+        fetch_say("cannot write %s: %s", path, strerror(errno));
+        return FETCH_HOST;
+    }
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
+        fetch_say("waits for %s, which is being fetched", f->what);
+        while (flock(lock, LOCK_EX) != 0 && errno == EINTR)
+            ;
+    }
+    int rc = FETCH_DONE;
+    if (!images_find(&found, f->store, f->reference, &f->mem)) {
+        rc = fetch_was_refused(f) ? fetch_refuse(f) : bring(f);
+        (void)sweep(f->store, KEPT_SECONDS);
+    }
+    close(lock);
+    return rc;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 2 && strcmp(argv[1], "--version") == 0) {
+        puts("kith-image " KITH_VERSION);
+        return 0;
+    }
+    if (argc == 4 && strcmp(argv[1], "get") == 0)
+        return artifact_get(argv[2], argv[3]);
+    if (argc == 4 && strcmp(argv[1], "sweep") == 0)
+        return sweep_all(argv[2], argv[3]);
+    if (argc != 4) {
+        fputs(
+            "usage: kith-image STORE REFERENCE MOST_BYTES\n"
+            "Fetches a container's image, or an artifact, for kith-run, which calls it; there is no reason to do so by "
+            "hand.\n",
+            stderr);
+        return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;
+    }
+    struct fetch f = {.store = argv[1],
+                      .reference = bytes_str(argv[2]),
+                      .most_bytes = strtoull(argv[3], NULL, 10)};
+    char digest[IMAGES_DIGEST_MAX];
+    bool artifact = images_artifact(f.reference, digest);
+    f.what = artifact
+                 ? arena_printf(&f.mem, "artifact %s", strchr(strchr(argv[2], ':') + 1, ':') + 1)
+                 : arena_printf(&f.mem, "image %s", argv[2]);
+    f.able = artifact ? "unpack it" : "run containers";
+    signal(SIGPIPE, SIG_IGN);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    umask(022);
+    int rc = fetch(&f);
+    arena_deinit(&f.mem);
+    return rc;
+}

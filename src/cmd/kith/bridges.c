@@ -1,0 +1,221 @@
+/* The verbs about bridges between clusters. A token's secret is made here and goes to no peer of this cluster. */
+#include "cmd/kith/ask.h"
+#include "cmd/kith/folder.h"
+#include "cmd/kith/object.h"
+#include "os/file.h"
+#include "pki/armor.h"
+#include "store/identity.h"
+#include "view/rfc3339.h"
+#include "wire/gen/bridge.h"
+
+#include <string.h>
+
+#define LABEL      "KITH BRIDGE"
+#define TOKEN_MS   INT64_C(3600000)
+#define TOKEN_FILE 65536 /* bytes */
+
+int kith_bridges(struct kith *k)
+{
+    const char *name = kith_word(k, 0);
+
+    return ask_and_show(k, WIRE_GET_BRIDGES, &(struct get_bridges){bytes_str(name ? name : "")},
+                        WIRE_BRIDGE_LIST, VIEW_LIST);
+}
+
+static int read_flags(struct kith *k, const struct bytes **exports, uint32_t *exports_n,
+                      const struct bytes **gateways, uint32_t *gateways_n)
+{
+    if (!args_texts(&k->args, FLAG_EXPORT, INVITE_BRIDGE_EXPORTS_MAX, BRIDGE_ROW_OWN_MAX_ITEMS,
+                    exports, exports_n, &k->mem))
+        return kith_usage(k, "--export: up to %d names of services", BRIDGE_ROW_OWN_MAX_ITEMS);
+    if (!args_texts(&k->args, FLAG_GATEWAY, INVITE_BRIDGE_GATEWAYS_MAX, BRIDGE_ROW_OWN_MAX_ITEMS,
+                    gateways, gateways_n, &k->mem))
+        return kith_usage(k, "--gateway: up to %d addresses", BRIDGE_ROW_OWN_MAX_ITEMS);
+    return KITH_DONE;
+}
+
+/* ---- new ---- */
+
+static int print_token(struct kith *k, const struct bridge_invited *says, const char *name,
+                       const struct key32 *secret)
+{
+    struct bridge_token token = {.cluster = says->cluster,
+                                 .name = says->name,
+                                 .issuer = says->issuer,
+                                 .gateway = says->gateway,
+                                 .gateways = says->gateways,
+                                 .gateways_n = says->gateways_n,
+                                 .secret = *secret,
+                                 .expires_ms = says->expires_ms};
+    struct buf encoded = {0}, text = {0};
+    const char *path = k->args.text[FLAG_OUT];
+    struct rfc3339 until = rfc3339_text(says->expires_ms);
+    int status = KITH_DONE;
+
+    bridge_token_encode(&encoded, &token);
+    buf_printf(&text,
+               "A token for the cluster %s to join this one, once, until %s. It is a secret.\n"
+               "There: kith bridge join FILE\n",
+               name, until.s);
+    armor_write(&text, LABEL, buf_bytes(&encoded));
+    if (path)
+        status = folder_write(k, path, buf_bytes(&text));
+    if (path && status == KITH_DONE)
+        kith_tell("wrote %s", path);
+    if (object_wanted(k))
+        object_show(k, json_pack("{s:s, s:s, s:o}", "name", name, "expires", until.s,
+                                 path ? "file" : "token",
+                                 object_text(path ? bytes_str(path) : buf_bytes(&text))));
+    else if (!path)
+        buf_append(&k->out, text.data, text.len);
+    if (status == KITH_DONE)
+        status = kith_print(k);
+    keys_wipe(encoded.data, encoded.len);
+    keys_wipe(text.data, text.len);
+    buf_deinit(&encoded);
+    buf_deinit(&text);
+    return status;
+}
+
+/* Where the other cluster will try to reach this one: the token's reader cannot see that it is wrong. */
+static void tell_gateways(const struct bridge_invited *says)
+{
+    for (uint32_t i = 0; i < says->gateways_n; i++)
+        kith_tell("gateway " BYTES_FMT, BYTES_ARG(says->gateways[i]));
+    if (says->gateways_n == 0)
+        kith_tell("no member has an address for this: give one with --gateway HOST:PORT");
+    else if (says->hidden)
+        kith_tell(
+            "these are private addresses: from another network give one that leads here, with "
+            "--gateway HOST:PORT");
+}
+
+int kith_bridge_new(struct kith *k)
+{
+    const char *name = kith_word(k, 0);
+    struct invite_bridge request = {.name = bytes_str(name)};
+    struct key32 secret;
+    struct sign_pair pair;
+    int status =
+        read_flags(k, &request.exports, &request.exports_n, &request.gateways, &request.gateways_n);
+
+    if (status)
+        return status;
+    if (request.name.len > INVITE_BRIDGE_NAME_MAX)
+        return kith_usage(k, "NAME: up to 16 lower case letters, digits and inner hyphens");
+    if (args_has(&k->args, FLAG_EXPIRES) && !k->args.number[FLAG_EXPIRES])
+        return kith_usage(k, "--expires: an invitation has to expire: write a time such as 1h");
+    identity_random(&secret, sizeof(secret));
+    keys_sign_pair(&pair, &secret);
+    request.invite = pair.public_key;
+    request.expires_ms =
+        ask_wall_ms() +
+        (args_has(&k->args, FLAG_EXPIRES) ? k->args.number[FLAG_EXPIRES] : TOKEN_MS);
+    const struct bridge_invited *says =
+        ask(k, WIRE_INVITE_BRIDGE, &request, WIRE_BRIDGE_INVITED, &status);
+
+    if (says) {
+        tell_gateways(says);
+        status = print_token(k, says, name, &secret);
+    }
+    keys_wipe(&pair, sizeof(pair));
+    keys_wipe(&secret, sizeof(secret));
+    return status;
+}
+
+/* ---- join ---- */
+
+static int join(struct kith *k, struct bytes token, struct join_bridge *request)
+{
+    int status = read_flags(k, &request->exports, &request->exports_n, &request->gateways,
+                            &request->gateways_n);
+
+    if (status)
+        return status;
+    request->token = token;
+    if (k->args.text[FLAG_AS])
+        request->name = bytes_str(k->args.text[FLAG_AS]);
+    if (request->name.len > JOIN_BRIDGE_NAME_MAX)
+        return kith_usage(k, "--as: up to 16 lower case letters, digits and inner hyphens");
+    return ask_and_show(k, WIRE_JOIN_BRIDGE, request, WIRE_DONE, VIEW_LIST);
+}
+
+int kith_bridge_join(struct kith *k)
+{
+    const char *path = kith_word(k, 0);
+    struct buf text = {0}, token = {0};
+    struct join_bridge request = {0};
+    int r = file_read(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path, TOKEN_FILE), status;
+
+    if (r == FILE_ABSENT)
+        status = kith_failed("there is no file %s", path);
+    else if (r < 0)
+        status = kith_failed("cannot read %s: %s", path, strerror(-r));
+    else if (armor_read(&token, LABEL, buf_bytes(&text)) || token.len > JOIN_BRIDGE_TOKEN_MAX)
+        status = kith_failed("%s is no token of `kith bridge new`, or not all of it", path);
+    else
+        status = join(k, buf_bytes(&token), &request);
+    keys_wipe(text.data, text.len);
+    keys_wipe(token.data, token.len);
+    buf_deinit(&text);
+    buf_deinit(&token);
+    return status;
+}
+
+int kith_bridge_export_here(struct kith *k)
+{
+    struct export_bridge request = {.name = bytes_str(kith_word(k, 0))};
+
+    if (request.name.len > EXPORT_BRIDGE_NAME_MAX)
+        return kith_usage(k, "NAME: as `kith bridges` shows it");
+    if (!args_texts(&k->args, FLAG_EXPORT, EXPORT_BRIDGE_SERVICES_MAX,
+                    EXPORT_BRIDGE_SERVICES_MAX_ITEMS, &request.services, &request.services_n,
+                    &k->mem) ||
+        !args_texts(&k->args, FLAG_KEYS, EXPORT_BRIDGE_KEYS_MAX, EXPORT_BRIDGE_KEYS_MAX_ITEMS,
+                    &request.keys, &request.keys_n, &k->mem) ||
+        !args_texts(&k->args, FLAG_TOPICS, EXPORT_BRIDGE_TOPICS_MAX, EXPORT_BRIDGE_TOPICS_MAX_ITEMS,
+                    &request.topics, &request.topics_n, &k->mem) ||
+        !args_texts(&k->args, FLAG_STREAMS, EXPORT_BRIDGE_STREAMS_MAX,
+                    EXPORT_BRIDGE_STREAMS_MAX_ITEMS, &request.streams, &request.streams_n,
+                    &k->mem) ||
+        !args_texts(&k->args, FLAG_QUEUES, EXPORT_BRIDGE_QUEUES_MAX, EXPORT_BRIDGE_QUEUES_MAX_ITEMS,
+                    &request.queues, &request.queues_n, &k->mem))
+        return kith_usage(k, "these are too many, or too long");
+    return ask_and_show(k, WIRE_EXPORT_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
+}
+
+int kith_bridge_export(struct kith *k)
+{
+    bool of_bus = args_has(&k->args, FLAG_STREAMS) || args_has(&k->args, FLAG_QUEUES);
+
+    return of_bus ? kith_bus(k) : kith_bridge_export_here(k);
+}
+
+int kith_bridge_rm(struct kith *k)
+{
+    struct end_bridge request = {.name = bytes_str(kith_word(k, 0))};
+
+    if (request.name.len > END_BRIDGE_NAME_MAX)
+        return kith_usage(k, "NAME: as `kith bridges` shows it");
+    return ask_and_show(k, WIRE_END_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
+}
+
+int kith_bridge_probe(struct kith *k)
+{
+    struct probe_bridge request = {.name = bytes_str(kith_word(k, 0) + 1)};
+    bool good = true;
+    int status;
+
+    if (request.name.len > PROBE_BRIDGE_NAME_MAX)
+        return kith_usage(k, "@CLUSTER: as `kith bridges` shows it");
+    const struct bridge_probed *says =
+        ask(k, WIRE_PROBE_BRIDGE, &request, WIRE_BRIDGE_PROBED, &status);
+
+    if (!says)
+        return status;
+    for (uint32_t i = 0; i < says->ways_n; i++)
+        good = good && says->ways[i].reached;
+    view_answer(&k->out, WIRE_BRIDGE_PROBED, says, kith_style(k, VIEW_LIST));
+    status = kith_print(k);
+    return status != KITH_DONE ? status : good ? KITH_DONE : KITH_FAILED;
+}

@@ -1,0 +1,199 @@
+/* `kith exec`: a program where an instance runs, with this terminal, or this standard input and output. */
+#include "base/mem.h"
+#include "cmd/kith/ask.h"
+#include "wire/frame.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <termios.h>
+#include <unistd.h>
+
+/* How long the peer may wait for output, while there may be input that it is to have at once: the longer nothing was
+ * typed, the longer. */
+#define WAIT_SHORT_MS 10u
+#define WAIT_TYPED_MS 100u
+#define WAIT_LONG_MS  5000u
+#define PATIENCE_US   (20 * KITH_SEC) /* with a peer that does not answer */
+
+static volatile sig_atomic_t interrupted;
+
+static void on_interrupt(int number)
+{
+    interrupted = number;
+}
+
+struct conversation {
+    struct kith *k;
+    struct exec question;
+    uint8_t input[EXEC_INPUT_MAX]; /* that has not been taken */
+    size_t input_len;
+    bool terminal;
+    uint32_t wait_ms;
+};
+
+/* ---- the terminal ---- */
+
+static struct termios before;
+
+static void leave_terminal(void)
+{
+    tcsetattr(STDIN_FILENO, TCSADRAIN, &before);
+}
+
+static void look_at_size(struct conversation *c)
+{
+    struct winsize size = {0};
+
+    if (!c->terminal)
+        return;
+    ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+    c->question.rows = size.ws_row ? size.ws_row : 24;
+    c->question.columns = size.ws_col ? size.ws_col : 80;
+}
+
+/* Every key is the program's, Ctrl-C too. */
+static void enter_terminal(struct conversation *c)
+{
+    struct termios raw;
+
+    c->terminal =
+        isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && tcgetattr(STDIN_FILENO, &before) == 0;
+    look_at_size(c);
+    if (!c->terminal)
+        return;
+    raw = before;
+    cfmakeraw(&raw);
+    tcsetattr(STDIN_FILENO, TCSADRAIN, &raw);
+}
+
+/* ---- input ---- */
+
+static void read_input(struct conversation *c)
+{
+    struct pollfd in = {.fd = STDIN_FILENO, .events = POLLIN};
+
+    while (!c->question.input_ends && c->input_len < sizeof(c->input) && poll(&in, 1, 0) > 0) {
+        ssize_t got = read(STDIN_FILENO, c->input + c->input_len, sizeof(c->input) - c->input_len);
+
+        if (got > 0) {
+            c->input_len += (size_t)got;
+            c->wait_ms = WAIT_SHORT_MS;
+        } else if (got == 0 || errno != EINTR) {
+            c->question.input_ends = true;
+        }
+    }
+    c->question.input = bytes_of(c->input, c->input_len);
+}
+
+static void drop_input(struct conversation *c, uint64_t taken)
+{
+    uint64_t len = taken - c->question.input_from;
+
+    if (taken < c->question.input_from || len > c->input_len)
+        return;
+    c->input_len -= (size_t)len;
+    memmove(c->input, c->input + len, c->input_len);
+    c->question.input_from = taken;
+}
+
+/* ---- asking ---- */
+
+/* What can only be said once is said again with the same session, so it is done once. */
+static const struct exec_said *ask_on(struct conversation *c, int *ret_status)
+{
+    kith_time until_us = ask_now() + PATIENCE_US;
+    struct ask a;
+
+    do {
+        a = ask_once(c->k, WIRE_EXEC, &c->question, (int)(WAIT_LONG_MS + ASK_TIMEOUT_MS));
+        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_EXEC_SAID)
+            return a.answer;
+        if (a.result == KITH_CLIENT_OK)
+            break;
+        ask_pause();
+    } while (!interrupted && ask_now() < until_us);
+    const struct failed *failed =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
+
+    *ret_status = failed ? kith_failed(BYTES_FMT, BYTES_ARG(failed->text))
+                         : kith_failed("the peer does not answer");
+    return NULL;
+}
+
+static bool write_all(int fd, struct bytes b)
+{
+    while (b.len) {
+        ssize_t wrote = write(fd, b.data, b.len);
+
+        if (wrote < 0 && errno != EINTR)
+            return false;
+        if (wrote > 0)
+            b = bytes_of(b.data + wrote, b.len - (size_t)wrote);
+    }
+    return true;
+}
+
+/* False: it is over, and *ret_status says how. */
+static bool go_on(struct conversation *c, int *ret_status)
+{
+    arena_reset(&c->k->mem);
+    look_at_size(c);
+    read_input(c);
+    c->question.end = interrupted != 0;
+    c->question.wait_ms = c->question.input_ends && !c->input_len ? WAIT_LONG_MS : c->wait_ms;
+    const struct exec_said *said = ask_on(c, ret_status);
+
+    if (!said)
+        return false;
+    c->question.argv_n = 0;
+    drop_input(c, said->input_taken);
+    c->question.output_from += said->output.len;
+    c->question.errors_from += said->errors.len;
+    c->wait_ms = said->output.len || said->errors.len ? WAIT_SHORT_MS : c->wait_ms * 2;
+    if (c->wait_ms > WAIT_TYPED_MS)
+        c->wait_ms = WAIT_TYPED_MS;
+    *ret_status = said->status < 0 ? 128 - (int)said->status : (int)said->status;
+    if (!write_all(STDOUT_FILENO, said->output) || !write_all(STDERR_FILENO, said->errors))
+        interrupted = SIGPIPE;
+    if (c->question.end)
+        *ret_status = 128 + interrupted;
+    return !said->ended && !c->question.end;
+}
+
+int kith_exec(struct kith *k)
+{
+    struct conversation *c = mem_alloc(sizeof(*c));
+    struct bytes argv[EXEC_ARGV_MAX_ITEMS];
+    int status = KITH_DONE;
+
+    *c = (struct conversation){.k = k, .wait_ms = WAIT_SHORT_MS};
+    c->question.instance = bytes_str(kith_word(k, 0));
+    c->question.session = ask_fresh_id();
+    for (const char *word; (word = kith_word(k, (int)c->question.argv_n + 1)) != NULL;) {
+        if (c->question.argv_n == EXEC_ARGV_MAX_ITEMS || strlen(word) > EXEC_ARGV_MAX) {
+            mem_free(c);
+            return kith_usage(k, "the program has too many arguments, or too long ones");
+        }
+        argv[c->question.argv_n++] = bytes_str(word);
+    }
+    c->question.argv = argv;
+    struct wire_error err;
+
+    if (wire_check(frame_kind(WIRE_EXEC)->type, &c->question, &err)) {
+        mem_free(c);
+        return kith_usage(k, "%s: %s", err.field, err.why);
+    }
+    signal(SIGINT, on_interrupt);
+    signal(SIGTERM, on_interrupt);
+    enter_terminal(c);
+    while (go_on(c, &status))
+        ;
+    if (c->terminal)
+        leave_terminal();
+    mem_free(c);
+    return status;
+}

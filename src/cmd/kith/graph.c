@@ -1,0 +1,104 @@
+/* The verbs about how services depend on each other, and how well they are. */
+#include "wire/gen/graph.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/suggest.h"
+#include "cmd/kith/terminal.h"
+#include "view/graph_tree.h"
+#include "wire/gen/health.h"
+
+#define RESULTS_SHOWN 10u /* in a table, unless -n says otherwise */
+
+static struct bytes word_or_none(const struct kith *k, int i)
+{
+    return bytes_str(i < k->args.words_n ? kith_word(k, i) : "");
+}
+
+static bool is_for_people(const struct kith *k)
+{
+    return k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
+}
+
+int kith_graph(struct kith *k)
+{
+    int status;
+    const struct service_graph *all =
+        ask(k, WIRE_GET_GRAPH, &(struct get_graph){0}, WIRE_SERVICE_GRAPH, &status);
+
+    if (!all)
+        return status;
+    struct service_graph graph = *all;
+    struct view_style style = kith_style(k, VIEW_ONE);
+
+    if (k->args.words_n && !graph_tree_around(&graph, all, word_or_none(k, 0), &k->mem)) {
+        status = kith_failed("there is no service %s", kith_word(k, 0));
+        suggest_names(k);
+        return status;
+    }
+    if (args_has(&k->args, FLAG_DOT))
+        view_dot(&k->out, &graph);
+    else if (k->args.format == VIEW_TABLE)
+        graph_tree_draw(&k->out, &graph,
+                        (struct graph_tree_style){terminal_has_blocks(), style.colours});
+    else
+        view_answer(&k->out, WIRE_SERVICE_GRAPH, &graph, style);
+    return kith_print(k);
+}
+
+int kith_graph_versions(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_GRAPH_VERSIONS, &(struct get_graph_versions){0},
+                        WIRE_GRAPH_VERSIONS, VIEW_LIST);
+}
+
+int kith_graph_diff(struct kith *k)
+{
+    struct get_graph_diff request = {.from = word_or_none(k, 0), .to = word_or_none(k, 1)};
+
+    return ask_and_show(k, WIRE_GET_GRAPH_DIFF, &request, WIRE_GRAPH_DIFF, VIEW_ONE);
+}
+
+int kith_impact(struct kith *k)
+{
+    int status;
+    const struct impact_list *answer =
+        ask(k, WIRE_GET_IMPACT, &(struct get_impact){.name = word_or_none(k, 0)}, WIRE_IMPACT_LIST,
+            &status);
+
+    if (!answer)
+        return status;
+    if (answer->services_n || !is_for_people(k))
+        view_answer(&k->out, WIRE_IMPACT_LIST, answer, kith_style(k, VIEW_LIST));
+    else
+        buf_str(
+            &k->out,
+            "nothing would stay down; `kith what-if --lose HOST` tells what moves, and what happens until then\n");
+    return kith_print(k);
+}
+
+int kith_health(struct kith *k)
+{
+    int status;
+    const struct health_report *answer =
+        ask(k, WIRE_GET_HEALTH, &(struct get_health){.of = word_or_none(k, 0)}, WIRE_HEALTH_REPORT,
+            &status);
+
+    if (!answer)
+        return status;
+    struct health_report report = *answer;
+    bool limited = args_has(&k->args, FLAG_LIMIT);
+    uint64_t most = limited ? (uint64_t)k->args.number[FLAG_LIMIT] : RESULTS_SHOWN;
+
+    if ((limited || k->args.format == VIEW_TABLE) && report.results_n > most)
+        report.results_n = (uint32_t)most;
+    view_answer(&k->out, WIRE_HEALTH_REPORT, &report, kith_style(k, VIEW_ONE));
+    status = kith_print(k);
+    if (!is_for_people(k) || limited)
+        return status;
+    if (report.results_n < answer->results_n)
+        kith_tell("these are the newest of %u results; -n %u shows all", answer->results_n,
+                  answer->results_n);
+    else if (report.kind == HEALTH_SUBJECT_SERVICE && report.items_n)
+        kith_tell("the uptime and the last checks of an instance: kith health %s",
+                  arena_str(&k->mem, report.items[0].name));
+    return status;
+}

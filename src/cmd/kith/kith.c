@@ -1,0 +1,108 @@
+/*
+ * kith: the operator's command line. `kith --help` lists the verbs; cmd/kith/verbs.c is that list.
+ */
+#include "cmd/kith/kith.h"
+
+#include "cmd/kith/help.h"
+#include "cmd/kith/terminal.h"
+#include "pki/keys.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+struct view_style kith_style(const struct kith *k, enum view_shape shape)
+{
+    return (struct view_style){k->args.format, shape, .colours = terminal_has_colours()};
+}
+
+int kith_print(struct kith *k)
+{
+    size_t len = k->out.len;
+    size_t written = len ? fwrite(k->out.data, 1, len, stdout) : 0;
+
+    buf_reset(&k->out);
+    if (written == len && fflush(stdout) == 0)
+        return KITH_DONE;
+    if (errno == EPIPE) /* `kith events | head`: the reader has what it wants */
+        return KITH_UNREAD;
+    return kith_failed("cannot write the output: %s", strerror(errno));
+}
+
+const char *kith_word(const struct kith *k, int i)
+{
+    return i < k->args.words_n ? k->args.words[i] : NULL;
+}
+
+/* From here on the words are only what follows the verb. */
+static void drop_name(struct args *args, int words)
+{
+    args->words_n -= words;
+    memmove(args->words, args->words + words, (size_t)args->words_n * sizeof(args->words[0]));
+}
+
+static int help(struct kith *k)
+{
+    if (k->verb)
+        help_verb(&k->out, k->verb);
+    else
+        help_program(&k->out);
+    return kith_print(k);
+}
+
+static int version(struct kith *k)
+{
+    buf_str(&k->out, "kith " KITH_VERSION "\n");
+    return kith_print(k);
+}
+
+static int run(struct kith *k, int argc, char **argv, struct buf *why)
+{
+    int words = 0;
+
+    int bad = args_parse(&k->args, argc, argv, why);
+
+    say_as_json(k->args.format == VIEW_JSON);
+    if (bad)
+        return kith_usage(k, "%s", buf_cstr(why));
+    if (args_has(&k->args, FLAG_VERSION))
+        return version(k);
+    if (k->args.words_n && strcmp(k->args.words[0], "help") == 0) {
+        k->args.given |= FLAG_BIT(FLAG_HELP);
+        drop_name(&k->args, 1);
+    }
+    if (!k->args.words_n && args_has(&k->args, FLAG_HELP))
+        return help(k);
+    k->verb = help_find(&k->args, &words, why);
+    if (!k->verb && args_has(&k->args, FLAG_HELP) && help_family(&k->out, &k->args))
+        return kith_print(k);
+    if (!k->verb)
+        return kith_usage(k, "%s", buf_cstr(why));
+    if (args_has(&k->args, FLAG_HELP))
+        return help(k);
+    if (help_check(k->verb, &k->args, words, why))
+        return kith_usage(k, "%s", buf_cstr(why));
+    if (k->args.format == VIEW_CSV && k->verb->run != kith_plot && k->verb->run != kith_earn)
+        return kith_usage(
+            k, "-o csv is for `kith plot` and `kith earn`: write table, wide, json or yaml");
+    drop_name(&k->args, words);
+    return k->verb->run(k);
+}
+
+int main(int argc, char **argv)
+{
+    struct kith k = {.argv = argv};
+    struct buf why = {0};
+
+    signal(SIGPIPE, SIG_IGN); /* connections report it; kith_print() tells of a closed output */
+    keys_init();
+    int status = run(&k, argc, argv, &why);
+
+    if (k.client)
+        kith_client_close(k.client);
+    buf_deinit(&why);
+    buf_deinit(&k.out);
+    arena_deinit(&k.mem);
+    return status;
+}

@@ -1,0 +1,192 @@
+#ifndef KITH_CMD_KITH_H
+#define KITH_CMD_KITH_H
+/*
+ * What the files of the program `kith` share. kith.c finds the verb and runs it; cmd/kith/verbs.c is the list of
+ * verbs; each other kith_GROUP.c holds the verbs of one group.
+ *
+ * A verb's function returns the exit status: KITH_DONE, KITH_FAILED or KITH_USAGE, and has said what went wrong
+ * on stderr and what to do about it. What was asked for goes to stdout, everything else to stderr.
+ */
+#include "base/arena.h"
+#include "cmd/kith/args.h"
+#include "cmd/kith/say.h"
+#include "kith/client.h"
+#include "wire/wire.h"
+
+struct identity_told;
+
+struct kith {
+    const struct verb *verb;
+    struct args args;
+    char **argv;                /* as main() has it */
+    struct kith_client *client; /* opened by the first request */
+    const char *token;          /* to ask with; NULL: as cmd/kith/login/login.h says */
+    struct buf out;             /* what kith_print() writes */
+    struct arena mem;           /* of answers; a loop resets it between requests */
+};
+
+struct verb {
+    const char *name;  /* one word or two: "token new" */
+    const char *words; /* what follows it, for people: "NAME N" */
+    int words_min, words_max;
+    flag_set flags;      /* FLAG_BIT()s it takes, beyond FLAGS_EVERYWHERE */
+    const char *summary; /* one line */
+    const char *help;    /* more lines, or NULL */
+    int (*run)(struct kith *k);
+};
+
+#define CHANGE_NAMES_MAX 64 /* services that one verb changes */
+
+size_t kith_verb_count(void);
+const struct verb *kith_verb_at(size_t i);
+
+/* How this verb's answers are shown: as -o says, with colours where a person sees them. */
+struct view_style kith_style(const struct kith *k, enum view_shape shape);
+
+/* Writes k->out to stdout and empties it. KITH_FAILED when stdout does not take it, KITH_UNREAD when nobody reads
+ * it. */
+int kith_print(struct kith *k);
+
+/* The verb's word number i; NULL when there is none. */
+const char *kith_word(const struct kith *k, int i);
+
+/* Has another program of Kith do the verb, with the same command line. Returns only if that cannot be started. */
+int kith_hand_over(struct kith *k, const char *program, const char *package);
+
+/* The groups, in the order of cmd/kith/verbs.c. */
+int kith_members(struct kith *k);
+int kith_rtt(struct kith *k);
+int kith_probe(struct kith *k);
+int kith_info(struct kith *k);
+int kith_top(struct kith *k);
+int kith_plot(struct kith *k);
+int kith_forecast(struct kith *k);
+int kith_advise(struct kith *k);
+int kith_services(struct kith *k);
+int kith_service(struct kith *k);
+int kith_instances(struct kith *k);
+int kith_endpoints(struct kith *k);
+int kith_show_lookup(struct kith *k);
+int kith_watch_service(struct kith *k);
+int kith_graph(struct kith *k);
+int kith_graph_versions(struct kith *k);
+int kith_graph_diff(struct kith *k);
+int kith_impact(struct kith *k);
+int kith_health(struct kith *k);
+int kith_commands(struct kith *k);
+int kith_batch(struct kith *k);
+int kith_blame(struct kith *k);
+int kith_refs(struct kith *k);
+int kith_registry(struct kith *k);
+int kith_registry_stale(struct kith *k);
+int kith_why(struct kith *k);
+int kith_heal(struct kith *k);
+int kith_heal_on(struct kith *k);
+int kith_heal_off(struct kith *k);
+int kith_heal_flows(struct kith *k);
+int kith_heal_validate(struct kith *k);
+int kith_alerts(struct kith *k);
+int kith_alerts_ack(struct kith *k);
+int kith_alerts_silence(struct kith *k);
+int kith_alerts_silences(struct kith *k);
+int kith_alerts_unsilence(struct kith *k);
+int kith_alerts_rules(struct kith *k);
+int kith_alerts_validate(struct kith *k);
+int kith_flag_show(struct kith *k);
+int kith_flag_get(struct kith *k);
+int kith_flag_set(struct kith *k);
+int kith_flag_reset(struct kith *k);
+int kith_flag_rollout(struct kith *k);
+int kith_flag_experiment(struct kith *k);
+int kith_flag_report(struct kith *k);
+int kith_flag_apply(struct kith *k);
+int kith_flag_rm(struct kith *k);
+int kith_why_not(struct kith *k);
+int kith_what_if(struct kith *k);
+int kith_exposure(struct kith *k);
+int kith_report(struct kith *k);
+int kith_events(struct kith *k);
+int kith_logs(struct kith *k);
+int kith_exec(struct kith *k);
+int kith_profile(struct kith *k);
+int kith_import_compose(struct kith *k);
+int kith_validate(struct kith *k);
+int kith_apply(struct kith *k);
+int kith_diff(struct kith *k);
+int kith_jobs(struct kith *k);
+int kith_run(struct kith *k);
+int kith_scale(struct kith *k);
+int kith_backtest(struct kith *k);
+int kith_stop(struct kith *k);
+int kith_start(struct kith *k);
+int kith_restart(struct kith *k);
+int kith_rollout(struct kith *k);
+int kith_rollback(struct kith *k);
+int kith_rm(struct kith *k);
+int kith_secret_set(struct kith *k);
+extern const char kith_secret_set_help[];
+int kith_secret_list(struct kith *k);
+int kith_secret_rm(struct kith *k);
+int kith_data(struct kith *k);
+int kith_move(struct kith *k);
+int kith_drain(struct kith *k);
+int kith_undrain(struct kith *k);
+int kith_rebalance(struct kith *k);
+int kith_check(struct kith *k);
+int kith_register(struct kith *k);
+int kith_deregister(struct kith *k);
+int kith_sessions(struct kith *k);
+int kith_end_session(struct kith *k);
+int kith_backup(struct kith *k);
+int kith_publish(struct kith *k);
+int kith_subscribe(struct kith *k);
+int kith_join(struct kith *k);
+int kith_leave(struct kith *k);
+int kith_forget(struct kith *k);
+int kith_conflicts(struct kith *k);
+int kith_undo(struct kith *k);
+int kith_rename(struct kith *k);
+int kith_registry_collect(struct kith *k);
+int kith_registry_migrate(struct kith *k);
+int kith_bridges(struct kith *k);
+int kith_bridge_new(struct kith *k);
+int kith_bridge_join(struct kith *k);
+int kith_bridge_export(struct kith *k);
+int kith_bridge_export_here(struct kith *k); /* without a look at the message bus */
+int kith_bridge_rm(struct kith *k);
+int kith_bridge_probe(struct kith *k); /* probe @NAME */
+int kith_standby(struct kith *k);
+int kith_standby_new(struct kith *k);
+int kith_standby_accept(struct kith *k);
+int kith_standby_rm(struct kith *k);
+int kith_takeover(struct kith *k);
+int kith_verify(struct kith *k);
+int kith_residency(struct kith *k);
+int kith_cluster_place(struct kith *k);
+int kith_messages(struct kith *k);
+int kith_bus(struct kith *k); /* streams, queues and their messages */
+int kith_earn(struct kith *k);
+int kith_cluster_init(struct kith *k);
+int kith_token_new(struct kith *k);
+int kith_token_create(struct kith *k);
+int kith_token_list(struct kith *k);
+int kith_token_revoke(struct kith *k);
+int kith_issuer_apply(struct kith *k);
+int kith_issuer_list(struct kith *k);
+int kith_issuer_rm(struct kith *k);
+int kith_role_apply(struct kith *k);
+int kith_role_list(struct kith *k);
+int kith_role_show(struct kith *k);
+int kith_role_rm(struct kith *k);
+int kith_login(struct kith *k);
+int kith_logout(struct kith *k);
+int kith_whoami(struct kith *k);
+int kith_show_identity(struct kith *k, const struct identity_told *who); /* as that does */
+int kith_can(struct kith *k);
+int kith_key_new(struct kith *k);
+int kith_key_renew(struct kith *k);
+int kith_cluster_rotate(struct kith *k);
+extern const char kith_cluster_rotate_help[];
+int kith_cluster_keys(struct kith *k);
+
+#endif

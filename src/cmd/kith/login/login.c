@@ -1,0 +1,242 @@
+/* The verbs login and logout. */
+#include "cmd/kith/login/login.h"
+
+#include "cmd/kith/ask.h"
+#include "cmd/kith/folder.h"
+#include "cmd/kith/login/oidc.h"
+#include "os/file.h"
+#include "spec/encoding.h"
+#include "wire/gen/access.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define BROWSER_MS (5 * 60 * 1000) /* how long a person may take to log in */
+
+/* As it was pasted, or printed into a file. */
+static void trim(struct buf *text)
+{
+    size_t from = 0;
+
+    encoding_make_plain(text);
+    while (text->len && text->data[text->len - 1] <= ' ')
+        text->len--;
+    while (from < text->len && text->data[from] <= ' ')
+        from++;
+    if (from)
+        memmove(text->data, text->data + from, text->len -= from);
+}
+
+static bool read_kept(const struct kith *k, struct buf *ret)
+{
+    struct buf path = {0};
+    bool found = folder_path(k, &path, LOGIN_FILE) &&
+                 file_read(ret, buf_cstr(&path), KEYFILE_MAX_BYTES) == 0;
+
+    buf_deinit(&path);
+    return found;
+}
+
+bool login_read_token(const struct kith *k, struct buf *ret)
+{
+    const char *given = k->token ? k->token : getenv("KITH_TOKEN");
+
+    if (!k->token && args_has(&k->args, FLAG_KEY))
+        return false;
+    if (given && *given)
+        buf_str(ret, given);
+    else if (!read_kept(k, ret))
+        return false;
+    trim(ret);
+    return true;
+}
+
+/* ---- login ---- */
+
+static int read_given(const char *path, struct buf *ret)
+{
+    if (bytes_starts(bytes_str(path), bytes_str("kith_")) && access(path, F_OK) != 0)
+        return kith_failed("give the token on standard input or in a file: on the command line "
+                           "others on this host can see it");
+    if (strcmp(path, "-") == 0 && isatty(STDIN_FILENO)) {
+        char *typed = getpass("Token: ");
+
+        buf_str(ret, typed ? typed : "");
+        keys_wipe(typed, typed ? strlen(typed) : 0);
+    } else {
+        int r = file_read(ret, strcmp(path, "-") == 0 ? "/dev/stdin" : path, KEYFILE_MAX_BYTES);
+
+        if (r == FILE_ABSENT)
+            return kith_failed("there is no file %s", path);
+        if (r < 0)
+            return kith_failed("cannot read %s: %s", path, strerror(-r));
+    }
+    trim(ret);
+    if (!ret->len || memchr(ret->data, '\n', ret->len))
+        return kith_failed("this is no token of `kith token create`, which is one line. A token to "
+                           "join with is for `kith key new` or kithd --token");
+    return KITH_DONE;
+}
+
+static int write_kept(struct kith *k, struct buf *token)
+{
+    struct buf path = {0};
+
+    if (!folder_path(k, &path, LOGIN_FILE))
+        return kith_failed(
+            "there is no home folder: name the operator's folder with --dir or KITH_DIR");
+    k->args.given |= FLAG_BIT(FLAG_FORCE); /* it takes the place of the login before */
+    buf_byte(token, '\n');
+    int status = folder_write(k, buf_cstr(&path), buf_bytes(token));
+
+    buf_deinit(&path);
+    if (status == KITH_DONE && getenv("KITH_TOKEN"))
+        kith_tell("$KITH_TOKEN is set, and comes before this login");
+    return status;
+}
+
+/* It is kept once a peer has taken it. */
+static int keep(struct kith *k, struct buf *token)
+{
+    int status;
+
+    k->token = buf_cstr(token);
+    const struct identity_told *who =
+        ask(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
+
+    k->token = NULL;
+    if (!who)
+        return status;
+    status = write_kept(k, token);
+    return status == KITH_DONE ? kith_show_identity(k, who) : status;
+}
+
+/* NULL: there is no such one, which has been said. */
+static const json_t *choose_issuer(const json_t *all, const char *name)
+{
+    size_t n = json_array_size(all);
+    struct buf names = {0};
+
+    for (size_t i = 0; i < n; i++)
+        if (name ? strcmp(name, oidc_text(json_array_get(all, i), "name")) == 0 : n == 1)
+            return json_array_get(all, i);
+    for (size_t i = 0; i < n; i++)
+        buf_printf(&names, " %s", oidc_text(json_array_get(all, i), "name"));
+    if (n)
+        kith_tell("name one of this cluster's issuers behind the URL:%s", buf_cstr(&names));
+    else
+        kith_tell("this cluster believes no issuer: an admin adds one with `kith issuer apply`");
+    buf_deinit(&names);
+    return NULL;
+}
+
+static int trade(struct kith *k, const char *url, const json_t *issuer, struct buf *proof)
+{
+    json_t *request =
+        json_pack("{ss ss}", "issuer", oidc_text(issuer, "name"), "id_token", buf_cstr(proof));
+    char *body = json_dumps(request, JSON_COMPACT);
+    json_t *given = body ? oidc_fetch(url, body) : NULL;
+    const json_t *roles = json_object_get(given, "roles");
+    struct buf token = {0}, said = {0};
+
+    buf_str(&token, oidc_text(given, "token"));
+    int status = token.len ? write_kept(k, &token)
+                 : given   ? kith_failed("%s has given no token", url)
+                           : KITH_FAILED;
+
+    for (size_t i = 0; i < json_array_size(roles); i++)
+        if (json_is_string(json_array_get(roles, i)))
+            buf_printf(&said, "%s%s", i ? ", " : "", json_string_value(json_array_get(roles, i)));
+    if (status == KITH_DONE)
+        kith_tell("you are logged in as %s, with the roles %s", oidc_text(given, "name"),
+                  buf_cstr(&said));
+    keys_wipe(token.data, token.len);
+    buf_deinit(&token);
+    buf_deinit(&said);
+    json_decref(given);
+    free(body);
+    json_decref(request);
+    return status;
+}
+
+static int by_issuer(struct kith *k, const char *peer)
+{
+    struct buf url = {0}, proof = {0};
+    int status = KITH_FAILED;
+
+    buf_str(&url, peer);
+    while (url.data[url.len - 1] == '/')
+        url.len--;
+    buf_str(&url, "/api/v1/login");
+    json_t *all = oidc_fetch(buf_cstr(&url), /* body= */ NULL);
+    const json_t *issuer = all ? choose_issuer(all, kith_word(k, 1)) : NULL;
+
+    if (issuer && oidc_log_in(issuer, ask_timeout_ms(k, BROWSER_MS), &proof) == KITH_DONE)
+        status = trade(k, buf_cstr(&url), issuer, &proof);
+    json_decref(all);
+    keys_wipe(proof.data, proof.len);
+    buf_deinit(&proof);
+    buf_deinit(&url);
+    return status;
+}
+
+int kith_login(struct kith *k)
+{
+    const char *from = kith_word(k, 0) ? kith_word(k, 0) : "-";
+    struct buf token = {0};
+
+    if (strstr(from, "://"))
+        return by_issuer(k, from);
+    if (kith_word(k, 1))
+        return kith_failed(
+            "an issuer is named behind the URL of a peer, which begins with https://");
+    int status = read_given(from, &token);
+
+    if (status == KITH_DONE)
+        status = keep(k, &token);
+    keys_wipe(token.data, token.len);
+    buf_deinit(&token);
+    return status;
+}
+
+/* ---- logout ---- */
+
+static void revoke_own(struct kith *k, struct buf *token)
+{
+    int status;
+
+    trim(token);
+    k->token = buf_cstr(token);
+    if (ask(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, &status))
+        kith_tell("the token is revoked");
+    else
+        kith_tell("the token was not revoked now, and is only forgotten here");
+    k->token = NULL;
+}
+
+int kith_logout(struct kith *k)
+{
+    const char *given = getenv("KITH_TOKEN"); /* it comes before a login, here as everywhere */
+    struct buf token = {0}, path = {0};
+    int status = KITH_DONE;
+
+    if (given && *given && args_has(&k->args, FLAG_REVOKE)) {
+        status =
+            ask_and_show(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, VIEW_LIST);
+    } else if (!read_kept(k, &token) || !folder_path(k, &path, LOGIN_FILE)) {
+        kith_tell("you are not logged in");
+    } else {
+        if (args_has(&k->args, FLAG_REVOKE))
+            revoke_own(k, &token);
+        if (unlink(buf_cstr(&path)) != 0)
+            status = kith_failed("cannot remove %s: %s", buf_cstr(&path), strerror(errno));
+        else
+            kith_tell("you are logged out");
+    }
+    keys_wipe(token.data, token.len);
+    buf_deinit(&token);
+    buf_deinit(&path);
+    return status;
+}

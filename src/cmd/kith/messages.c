@@ -1,0 +1,123 @@
+/* The verb `messages`: where the message bus is, and a key for it. */
+#include "auth/authority.h"
+#include "base/subject.h"
+#include "bus/server/bus_growing.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/folder.h"
+#include "view/view.h"
+#include "wire/gen/holder.h"
+
+#define NAMED_EACH (GET_BUS_KEY_NEEDS_MAX_ITEMS / 2)
+
+static int write_one(struct kith *k, const char *folder, const char *name, struct bytes content)
+{
+    struct buf path = {0};
+
+    buf_printf(&path, "%s/%s", folder, name);
+    int status = folder_write(k, buf_cstr(&path), content);
+
+    buf_deinit(&path);
+    return status;
+}
+
+static void print_list(struct buf *out, const struct bytes *items, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        buf_printf(out, "%s" BYTES_FMT, i ? "," : "", BYTES_ARG(items[i]));
+}
+
+/* As NATS's own command line takes them, and mosquitto's. */
+static void print_examples(struct kith *k, const char *folder, const struct bus *says)
+{
+    buf_str(&k->out, "nats --server ");
+    print_list(&k->out, says->servers, says->servers_n);
+    buf_printf(&k->out, " --nkey %s/messages.nk --tlsca %s/messages-ca.pem", folder, folder);
+    if (says->edition.len)
+        buf_printf(&k->out, " --inbox-prefix '_INBOX." BYTES_FMT "'", BYTES_ARG(says->user));
+    buf_byte(&k->out, '\n');
+    if (!says->mqtt_n)
+        return;
+    struct bytes at = says->mqtt[0];
+    size_t host = at.len;
+
+    while (host && at.data[host - 1] != ':')
+        host--;
+    buf_printf(&k->out,
+               "mosquitto_sub -h %.*s -p %.*s -u '" BYTES_FMT
+               "' -P \"$(cat %s/messages-password)\" --cafile %s/messages-ca.pem -t 'orders/#'\n",
+               (int)(host ? host - 1 : 0), (const char *)at.data, (int)(at.len - host),
+               (const char *)at.data + host, BYTES_ARG(says->user), folder, folder);
+}
+
+static int write_key(struct kith *k, const char *folder, const char *service,
+                     const struct bus *says)
+{
+    if (!says->key.len)
+        return kith_failed("this host does not know the cluster's keys yet: ask again");
+    if (service && !bytes_equal_str(says->user, service)) /* it would be a key to everything */
+        return kith_failed("the daemon of this host is older and hands out no service's key");
+    int status = write_one(k, folder, "messages.nk", says->key);
+
+    if (status == 0)
+        status = write_one(k, folder, "messages-ca.pem", says->authority);
+    if (status == 0 && says->mqtt_n)
+        status = write_one(k, folder, "messages-password", says->password);
+    if (status)
+        return status;
+    if (service)
+        kith_tell("the key of the service %s is in %s. For example:", service, folder);
+    else if (says->holder)
+        kith_tell("a key with the rights of your token, which ends with it, is in %s. For example:",
+                  folder);
+    else
+        kith_tell("a key that may do everything is in %s. For example:", folder);
+    print_examples(k, folder, says);
+    return kith_print(k);
+}
+
+/* The key of the token, also for what --topics and --streams name. NULL: *ret_status, and it has been said. */
+static const struct bus *ask_own_key(struct kith *k, int *ret_status)
+{
+    struct access_rule needs[2 * NAMED_EACH];
+    struct get_bus_key request = {.needs = needs};
+    const struct bytes *topics, *streams;
+    uint32_t topics_n, streams_n;
+
+    if (!args_texts(&k->args, FLAG_TOPICS, ACCESS_OBJECT_NAME_MAX, NAMED_EACH, &topics, &topics_n,
+                    &k->mem) ||
+        !args_texts(&k->args, FLAG_STREAMS, ACCESS_OBJECT_NAME_MAX, NAMED_EACH, &streams,
+                    &streams_n, &k->mem)) {
+        *ret_status = kith_usage(k, "--topics and --streams: up to %d names each", NAMED_EACH);
+        return NULL;
+    }
+    for (uint32_t i = 0; i < topics_n; i++)
+        needs[request.needs_n++] =
+            (struct access_rule){ACCESS_RIGHT_READ, authority_topics(topics[i])};
+    for (uint32_t i = 0; i < streams_n; i++) {
+        if (!subject_is_stream(streams[i])) {
+            *ret_status = kith_usage(k, "--streams: give the whole name of each, without a *");
+            return NULL;
+        }
+        needs[request.needs_n++] =
+            (struct access_rule){ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, streams[i])};
+    }
+    return ask(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
+}
+
+int kith_messages(struct kith *k)
+{
+    const char *folder = kith_word(k, 0), *service = kith_word(k, 1);
+    int status;
+    const struct bus *says = ask_bus(k, service, &status);
+
+    if (says && says->holder && folder && !service)
+        says = ask_own_key(k, &status);
+    if (!says)
+        return status;
+    if (folder)
+        return write_key(k, folder, service, says);
+    view_answer(&k->out, WIRE_BUS, says, kith_style(k, VIEW_LIST));
+    if (!says->holder)
+        bus_growing_warn(bus_growing_read(k));
+    return kith_print(k);
+}

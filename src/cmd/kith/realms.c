@@ -1,0 +1,102 @@
+/* The verbs about realms: what one cluster runs and another stands by for. */
+#include "cmd/kith/ask.h"
+#include "wire/gen/bridge.h"
+
+static int bad_name(struct kith *k)
+{
+    return kith_usage(k, "NAME: as `kith standby` shows it");
+}
+
+/* False: a word is too long to be one. */
+static bool read_words(const struct kith *k, struct bytes *name, struct bytes *bridge)
+{
+    const char *cluster = kith_word(k, 1);
+
+    *name = bytes_str(kith_word(k, 0));
+    if (bridge)
+        *bridge = bytes_str(cluster ? cluster : "");
+    return name->len <= PUT_REALM_NAME_MAX && (!bridge || bridge->len <= PUT_REALM_BRIDGE_MAX);
+}
+
+int kith_standby(struct kith *k)
+{
+    const char *name = kith_word(k, 0);
+    struct get_realms request = {.name = bytes_str(name ? name : "")};
+
+    if (request.name.len > GET_REALMS_NAME_MAX)
+        return bad_name(k);
+    return ask_and_show(k, WIRE_GET_REALMS, &request, WIRE_REALM_LIST, VIEW_LIST);
+}
+
+int kith_standby_new(struct kith *k)
+{
+    struct put_realm request = {0};
+
+    if (!read_words(k, &request.name, &request.bridge))
+        return kith_usage(k, "NAME CLUSTER: a name for it, and one that `kith bridges` shows");
+    if (!args_texts(&k->args, FLAG_SERVICES, PUT_REALM_SERVICES_MAX, PUT_REALM_SERVICES_MAX_ITEMS,
+                    &request.services, &request.services_n, &k->mem))
+        return kith_usage(k, "--services: up to %d names", PUT_REALM_SERVICES_MAX_ITEMS);
+    if (!args_texts(&k->args, FLAG_KEYS, PUT_REALM_KEYS_MAX, PUT_REALM_KEYS_MAX_ITEMS,
+                    &request.keys, &request.keys_n, &k->mem))
+        return kith_usage(k, "--keys: up to %d beginnings of keys", PUT_REALM_KEYS_MAX_ITEMS);
+    if (!args_texts(&k->args, FLAG_QUEUES, PUT_REALM_QUEUES_MAX, PUT_REALM_QUEUES_MAX_ITEMS,
+                    &request.queues, &request.queues_n, &k->mem))
+        return kith_usage(k, "--queues: up to %d names", PUT_REALM_QUEUES_MAX_ITEMS);
+    if (!args_texts(&k->args, FLAG_ROLES, PUT_REALM_ROLES_MAX, PUT_REALM_ROLES_MAX_ITEMS,
+                    &request.roles, &request.roles_n, &k->mem))
+        return kith_usage(k, "--roles: up to %d names", PUT_REALM_ROLES_MAX_ITEMS);
+    request.third = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
+    if (request.third.len > PUT_REALM_THIRD_MAX)
+        return kith_usage(k, "--auto CLUSTER: as `kith bridges` shows it");
+    return ask_and_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
+}
+
+int kith_standby_accept(struct kith *k)
+{
+    struct put_realm request = {.stands_by = true};
+
+    if (!read_words(k, &request.name, &request.bridge))
+        return kith_usage(k, "NAME CLUSTER: as that cluster calls it, and one that `kith bridges` "
+                             "shows");
+    return ask_and_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
+}
+
+int kith_standby_rm(struct kith *k)
+{
+    struct drop_realm request = {0};
+
+    if (!read_words(k, &request.name, /* bridge= */ NULL))
+        return bad_name(k);
+    return ask_and_show(k, WIRE_DROP_REALM, &request, WIRE_DONE, VIEW_LIST);
+}
+
+int kith_takeover(struct kith *k)
+{
+    bool drill = args_has(&k->args, FLAG_DRILL);
+    struct take_realm request = {.lost = args_has(&k->args, FLAG_LOST),
+                                 .drill_ms = drill ? k->args.number[FLAG_DRILL] : 0};
+
+    if (!read_words(k, &request.name, /* bridge= */ NULL))
+        return bad_name(k);
+    if (drill && request.drill_ms <= 0)
+        return kith_usage(k, "--drill TIME: such as 10m");
+    return ask_and_show(k, WIRE_TAKE_REALM, &request, drill ? WIRE_CHANGED : WIRE_DONE, VIEW_LIST);
+}
+
+/* Both sides have compared what they have within the last second or two. */
+int kith_verify(struct kith *k)
+{
+    struct get_realms request = {0};
+    int status;
+
+    if (!read_words(k, &request.name, /* bridge= */ NULL))
+        return bad_name(k);
+    const struct realm_list *says = ask(k, WIRE_GET_REALMS, &request, WIRE_REALM_LIST, &status);
+
+    if (!says || !says->realms_n)
+        return says ? KITH_FAILED : status;
+    view_answer(&k->out, WIRE_REALM_LIST, says, kith_style(k, VIEW_LIST));
+    status = kith_print(k);
+    return status != KITH_DONE ? status : says->realms[0].equal ? KITH_DONE : KITH_FAILED;
+}

@@ -1,0 +1,304 @@
+/*
+ * The verbs about new keys: cluster rotate, cluster keys, key renew.
+ *
+ * New keys are in the operator's folder before any peer hears of them. So whatever breaks in between, the cluster never
+ * has keys that nobody holds, and `kith cluster rotate` said again sends the same ones.
+ */
+#include "cmd/kith/ask.h"
+#include "cmd/kith/issue.h"
+#include "os/file.h"
+#include "pki/armor.h"
+#include "pki/certificate.h"
+#include "pki/rotation.h"
+#include "store/identity.h"
+#include "view/view.h"
+
+#include <string.h>
+
+#define NOTICE_FILE "rotations"
+
+const char kith_cluster_rotate_help[] =
+    "Needs the folder that `kith cluster init` made, and changes it. Hosts follow by themselves, also those that are away. Tokens\n"
+    "to join with are void. Whoever connects with a key of their own needs the file `rotations` of that folder, for `kith key renew`.\n";
+
+static struct rotations rotations_of(const struct cluster_keys *keys)
+{
+    return (struct rotations){keys->rotations, keys->rotations_n};
+}
+
+/* Wipes and frees the text. */
+static int replace(const char *path, struct buf *text, mode_t mode)
+{
+    int r = file_write(path, buf_bytes(text), mode);
+
+    keys_wipe(text->data, text->len);
+    buf_deinit(text);
+    return r ? kith_failed("cannot write %s: %s", path, strerror(-r)) : KITH_DONE;
+}
+
+static const char *path_of(const struct kith *k, const char *file, struct arena *mem)
+{
+    struct buf path = {0};
+
+    folder_path(k, &path, file);
+    const char *text = arena_str(mem, buf_bytes(&path));
+
+    buf_deinit(&path);
+    return text;
+}
+
+/* ---- a person's key ---- */
+
+struct own_key {
+    const char *path;
+    struct identity who;
+    struct certificate certificate;
+    struct grant grant;
+};
+
+/* False: there is none that can be read. */
+static bool read_own(struct own_key *ret, const struct kith *k, struct arena *mem)
+{
+    struct buf text = {0};
+    struct wire_error err;
+    bool found = folder_read_key(k, &text) &&
+                 keyfile_read_identity(&ret->who, buf_bytes(&text), mem) == 0 &&
+                 certificate_decode(&ret->certificate, ret->who.certificate, mem, &err) == 0 &&
+                 grant_decode(&ret->grant, ret->certificate.grant.body, mem, &err) == 0;
+
+    ret->path = k->args.text[FLAG_KEY];
+    if (!ret->path)
+        ret->path = path_of(k, FOLDER_OPERATOR_FILE, mem);
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    return found;
+}
+
+static int write_own(struct own_key *own, struct rotations chain)
+{
+    struct buf certificate = {0}, text = {0};
+
+    certificate_encode(&certificate, &own->certificate);
+    own->who.certificate = buf_bytes(&certificate);
+    own->who.ring_public = rotation_at(chain, chain.n).ring_public;
+    own->who.rotation = chain.n;
+    issue_key_text(&text, &own->who, own->grant.kind);
+    buf_deinit(&certificate);
+    return replace(own->path, &text, 0600);
+}
+
+/* The rotations that this key has followed are known by the ring key that they led to. */
+static int renew(struct own_key *own, struct rotations told, const char *path)
+{
+    struct key32 had = rotation_at(told, own->who.rotation).ring_public;
+
+    if (rotation_check(told, (struct rotations){0}, &own->who.cluster, &own->grant.issuer) != 0 ||
+        (own->who.rotation && told.n >= own->who.rotation &&
+         !keys_equal(&had, &own->who.ring_public)))
+        return kith_failed("%s is not signed by the cluster that %s is for", path, own->path);
+    if (told.n <= own->who.rotation) {
+        kith_tell("%s has these keys already, or later ones", own->path);
+        return KITH_DONE;
+    }
+    int status = write_own(own, told);
+
+    if (status == KITH_DONE)
+        kith_tell("wrote %s", own->path);
+    return status;
+}
+
+int kith_key_renew(struct kith *k)
+{
+    const char *path = kith_word(k, 0);
+    struct buf text = {0}, encoded = {0};
+    struct wire_error err;
+    struct ring_news news;
+    struct own_key own;
+    int r = file_read(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path, KEYFILE_MAX_BYTES);
+    int status;
+
+    if (r == FILE_ABSENT)
+        status = kith_failed("there is no file %s", path);
+    else if (r < 0)
+        status = kith_failed("cannot read %s: %s", path, strerror(-r));
+    else if (armor_read(&encoded, ROTATION_LABEL, buf_bytes(&text)) != 0 ||
+             ring_news_decode(&news, buf_bytes(&encoded), &k->mem, &err) != 0)
+        status = kith_failed("%s is not the file `" NOTICE_FILE "` that `kith cluster rotate` "
+                             "wrote, or it is damaged",
+                             path);
+    else if (!read_own(&own, k, &k->mem))
+        status = kith_failed("there is no key to renew: name yours with --key, or make one with "
+                             "`kith key new`");
+    else
+        status = renew(&own, (struct rotations){news.rotations, news.rotations_n}, path);
+    keys_wipe(&own, sizeof(own));
+    buf_deinit(&text);
+    buf_deinit(&encoded);
+    return status;
+}
+
+/* ---- the cluster's keys ---- */
+
+static void make_next(struct cluster_keys *keys, struct arena *mem)
+{
+    struct signed_part *all = arena_array(mem, keys->rotations_n + 1, sizeof(*all));
+    struct sign_pair former, next;
+    struct curve_pair ring;
+
+    for (uint32_t i = 0; i < keys->rotations_n; i++)
+        all[i] = keys->rotations[i];
+    keys_sign_pair(&former, keys->rotations_n ? &keys->latest_issuer_seed : &keys->issuer_seed);
+    identity_random(&keys->latest_issuer_seed, sizeof(keys->latest_issuer_seed));
+    identity_random(&keys->latest_ring_secret, sizeof(keys->latest_ring_secret));
+    keys_sign_pair(&next, &keys->latest_issuer_seed);
+    keys_curve_pair_from_secret(&ring, &keys->latest_ring_secret);
+    all[keys->rotations_n] = rotation_sign(&(struct rotation){.cluster = keys->cluster,
+                                                              .number = keys->rotations_n + 1,
+                                                              .issuer = next.public_key,
+                                                              .ring_public = ring.public_key,
+                                                              .made_ms = ask_wall_ms()},
+                                           &former, mem);
+    keys->rotations = all;
+    keys->rotations_n++;
+    keys->unconfirmed = true;
+    keys_wipe(&former, sizeof(former));
+    keys_wipe(&next, sizeof(next));
+    keys_wipe(&ring, sizeof(ring));
+}
+
+static int write_keys(const struct kith *k, const struct cluster_keys *keys, struct arena *mem)
+{
+    struct buf text = {0};
+
+    issue_cluster_text(&text, keys);
+    return replace(path_of(k, FOLDER_CLUSTER_FILE, mem), &text, 0600);
+}
+
+static int write_notice(const struct kith *k, const struct cluster_keys *keys, struct arena *mem)
+{
+    struct buf encoded = {0}, text = {0};
+
+    ring_news_encode(&encoded, &(struct ring_news){.rotations = keys->rotations,
+                                                   .rotations_n = keys->rotations_n});
+    buf_printf(&text, "The public keys of the Kith cluster %s, for `kith key renew`.\n",
+               ulid_text(&keys->cluster).s);
+    armor_write(&text, ROTATION_LABEL, buf_bytes(&encoded));
+    buf_deinit(&encoded);
+    return replace(path_of(k, NOTICE_FILE, mem), &text, 0644);
+}
+
+/* It is endorsed, too: a key that has never been used from afar is not admitted yet. */
+static int renew_own(const struct kith *k, const struct cluster_keys *keys, struct arena *mem)
+{
+    uint8_t endorsement[KEYS_SIGNATURE_BYTES];
+    struct sign_pair issuer;
+    struct own_key own;
+    int status = KITH_DONE;
+
+    if (read_own(&own, k, mem) && ulid_equal(&own.who.cluster, &keys->cluster)) {
+        keys_sign_pair(&issuer, &keys->latest_issuer_seed);
+        keys_sign(endorsement, TOKEN_ENDORSE_CONTEXT, own.certificate.grant.body, &issuer);
+        own.certificate.endorsement = bytes_of(endorsement, sizeof(endorsement));
+        status = write_own(&own, rotations_of(keys));
+    }
+    keys_wipe(&issuer, sizeof(issuer));
+    keys_wipe(&own, sizeof(own));
+    return status;
+}
+
+/* NULL, or why this folder cannot give that cluster new keys. */
+static const char *what_speaks_against(const struct cluster_keys *keys,
+                                       const struct rotation_info *peer)
+{
+    struct key32 ring = rotation_at(rotations_of(keys), peer->number).ring_public;
+
+    if (!ulid_equal(&peer->cluster, &keys->cluster))
+        return "the keys in the operator's folder are those of another cluster";
+    if (peer->number && !keys_equal(&ring, &peer->ring_public))
+        return "the cluster's keys were rotated with another copy of the operator's folder: use "
+               "that one";
+    if (!peer->may)
+        return "hosts with an earlier version of Kith would be locked out: upgrade them first";
+    if (!keys->unconfirmed && keys->rotations_n == RING_NEWS_ROTATIONS_MAX_ITEMS)
+        return "a cluster's keys can be rotated 120 times, and these have been";
+    return NULL;
+}
+
+static int send_news(struct kith *k, const struct cluster_keys *keys, const struct key32 *to)
+{
+    struct buf news = {0};
+    int status = KITH_DONE;
+
+    if (!rotation_tell(&news, rotations_of(keys), /* revoked= */ (struct bytes){0},
+                       &keys->latest_ring_secret, to))
+        status = kith_failed("the peer has no key that the new ones could be sealed to");
+    else if (ask(k, WIRE_PUT_ROTATION, &(struct put_rotation){buf_bytes(&news)}, WIRE_DONE,
+                 &status))
+        status = KITH_DONE;
+    buf_deinit(&news);
+    return status;
+}
+
+static int rotate(struct kith *k, struct cluster_keys *keys, struct rotation_info peer,
+                  struct arena *mem)
+{
+    const char *wrong = what_speaks_against(keys, &peer);
+
+    if (wrong)
+        return kith_failed("%s", wrong);
+    if (!keys->unconfirmed)
+        make_next(keys, mem);
+    int status = write_keys(k, keys, mem);
+
+    if (status == KITH_DONE)
+        status = write_notice(k, keys, mem);
+    if (status != KITH_DONE)
+        return status;
+    status = send_news(k, keys, &peer.seal_to);
+    if (status != KITH_DONE) {
+        kith_tell("the new keys are in the operator's folder, and the cluster may not have them: "
+                  "say `kith cluster rotate` again. If the peer then refuses your key, say `kith "
+                  "key renew %s` first",
+                  path_of(k, NOTICE_FILE, mem));
+        return status;
+    }
+    keys->unconfirmed = false;
+    status = renew_own(k, keys, mem);
+    return status == KITH_DONE ? write_keys(k, keys, mem) : status;
+}
+
+int kith_cluster_rotate(struct kith *k)
+{
+    struct cluster_keys keys;
+    struct arena mem = {0};
+    int status;
+    const struct rotation_info *peer =
+        ask(k, WIRE_GET_ROTATION, &(struct get_rotation){0}, WIRE_ROTATION_INFO, &status);
+
+    if (!peer)
+        return status;
+    status = folder_read_cluster(k, &keys);
+    if (status == KITH_DONE)
+        status = rotate(k, &keys, *peer, &mem);
+    if (status == KITH_DONE) {
+        struct done says = {
+            .text = bytes_str(arena_printf(
+                &mem,
+                "the cluster has new keys; hosts change over within seconds (`kith cluster keys`), "
+                "and join tokens of before are void. Back up the operator's folder again, and give %s "
+                "to whoever connects with a key of their own, for `kith key renew`. Access tokens of before no longer work with `kith -a`: make them again, and restart services that use theirs so",
+                path_of(k, NOTICE_FILE, &mem)))};
+
+        view_answer(&k->out, WIRE_DONE, &says, kith_style(k, VIEW_LIST));
+        status = kith_print(k);
+    }
+    keys_wipe(&keys, sizeof(keys));
+    arena_deinit(&mem);
+    return status;
+}
+
+int kith_cluster_keys(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_ROTATION, &(struct get_rotation){0}, WIRE_ROTATION_INFO,
+                        VIEW_LIST);
+}

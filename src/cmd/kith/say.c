@@ -1,0 +1,86 @@
+#include "cmd/kith/say.h"
+
+#include "cmd/kith/kith.h"
+#include "view/safe.h"
+
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+static bool as_json;
+
+void say_as_json(bool on)
+{
+    as_json = on;
+}
+
+/* `before` stands before it in text. */
+static void say_wrong(const char *before, struct bytes text)
+{
+    struct buf safe = {0};
+
+    if (!as_json) {
+        fprintf(stderr, "%s" BYTES_FMT "\n", before, BYTES_ARG(text));
+        return;
+    }
+    safe_lines(&safe, text); /* UTF-8 from here on */
+    json_t *line = json_pack("{s:s}", "error", buf_cstr(&safe));
+
+    json_dumpf(line, stderr, JSON_COMPACT);
+    fputc('\n', stderr);
+    json_decref(line);
+    buf_deinit(&safe);
+}
+
+__attribute__((format(printf, 1, 0))) static void say_format(const char *format, va_list args)
+{
+    struct buf text = {0};
+
+    buf_vprintf(&text, format, args);
+    say_wrong("kith: ", buf_bytes(&text));
+    buf_deinit(&text);
+}
+
+int kith_failed(const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    say_format(format, args);
+    va_end(args);
+    return KITH_FAILED;
+}
+
+int kith_usage(const struct kith *k, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    say_format(format, args);
+    va_end(args);
+    if (!as_json && k->verb)
+        fprintf(stderr, "`kith %s -h` tells more.\n", k->verb->name);
+    else if (!as_json)
+        fputs("`kith --help` lists the verbs.\n", stderr);
+    return KITH_USAGE;
+}
+
+void kith_tell(const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vfprintf(stderr, format, args);
+    va_end(args);
+    fputc('\n', stderr);
+}
+
+void kith_tell_report(const struct buf *report)
+{
+    struct bytes text = buf_bytes(report);
+
+    while (text.len > 0 && text.data[text.len - 1] == '\n')
+        text.len--;
+    if (text.len > 0)
+        say_wrong("", text);
+}

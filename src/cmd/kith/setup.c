@@ -1,0 +1,377 @@
+#include "cmd/kith/setup.h"
+
+#include "cmd/kith/ask.h"
+#include "cmd/kith/issue.h"
+#include "cmd/kithd/own_addr.h"
+#include "os/file.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define CONFIG_FILE "/etc/kith/kithd.yaml"
+#define TOKEN_FILE  "/etc/kith/token"
+#define LOG_FILE    "/var/log/kithd.log"
+#define SYSTEMD     "/run/systemd/system" /* sd_booted(3) */
+#define USER                                                                                       \
+    "kith" /* that the package makes: services should not share nobody with others' programs */
+
+#define HTTP_PORT   5486
+#define DNS_PORT    5487
+#define TOKEN_BEGIN "-----BEGIN KITH TOKEN-----\n"
+#define TOKEN_END   "\n-----END KITH TOKEN-----\n"
+#define DAY_MS      INT64_C(86400000)
+#define READY_US    (15 * KITH_SEC) /* for the daemon to answer */
+
+/* ---- the token on a command line: one word ---- */
+
+static void put_word(struct buf *out, struct bytes encoded)
+{
+    struct buf text = {0};
+
+    token_to_text(&text, encoded);
+    const char *body = buf_cstr(&text) + strlen(TOKEN_BEGIN), *end = strstr(body, TOKEN_END);
+
+    for (; body < end; body++) {
+        if (!isspace((unsigned char)*body))
+            buf_byte(out, (uint8_t)*body);
+    }
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+}
+
+/* The word, or a file that has the token as `kith token new` writes it. */
+static int read_token(struct kith *k, const char *word, struct buf *ret)
+{
+    struct buf text = {0};
+    int r = strlen(word) < 100 ? file_read(&text, word, KEYFILE_MAX_BYTES) : FILE_ABSENT;
+
+    if (r == FILE_ABSENT)
+        buf_printf(&text, TOKEN_BEGIN "%s" TOKEN_END, word);
+    int problem = token_from_text(ret, buf_bytes(&text));
+
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    return problem
+               ? kith_usage(
+                     k,
+                     "that is no token, nor a file with one: copy the whole line that `kith setup` printed on "
+                     "the first host")
+               : KITH_DONE;
+}
+
+/* ---- files ---- */
+
+static int write_token(struct kith *k, struct bytes encoded)
+{
+    struct buf text = {0};
+
+    buf_str(&text, "What this host joined its Kith cluster by. It is a secret.\n");
+    token_to_text(&text, encoded);
+    int r = file_make_folder("/etc/kith", 0755);
+
+    if (r == 0)
+        r = file_write(TOKEN_FILE, buf_bytes(&text), 0600);
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    (void)k;
+    return r ? kith_failed("cannot write %s: %s", TOKEN_FILE, strerror(-r)) : KITH_DONE;
+}
+
+/* At the host's address, as everywhere, and for those who are on the host where the manual says. */
+static void print_listeners(struct buf *text, const char *key, const char *addr, int port)
+{
+    bool is_v6 = strchr(addr, ':') && addr[0] != '[';
+
+    buf_printf(text, "%s: [\"%s%s%s:%d\"", key, is_v6 ? "[" : "", addr, is_v6 ? "]" : "", port);
+    if (strcmp(addr, "127.0.0.1") != 0)
+        buf_printf(text, ", \"127.0.0.1:%d\"", port);
+    buf_str(text, "]\n");
+}
+
+static int write_config(const struct kith *k, const char *addr)
+{
+    struct buf text = {0};
+
+    buf_printf(
+        &text,
+        "# Kith's daemon on this host; made by `kith setup`. Every flag of kithd is a key here:\n"
+        "# kithd --sample shows them all.\n"
+        "bind: \"%s\"\n"
+        "token: " TOKEN_FILE "\n",
+        addr);
+    print_listeners(&text, "http", addr, HTTP_PORT);
+    print_listeners(&text, "dns", addr, DNS_PORT);
+    if (args_has(&k->args, FLAG_NAME))
+        buf_printf(&text, "name: \"%s\"\n", k->args.text[FLAG_NAME]);
+    if (getpwnam(USER))
+        buf_str(&text, "user: " USER "\n");
+    int r = file_create(CONFIG_FILE, buf_bytes(&text), 0644);
+
+    buf_deinit(&text);
+    return r ? kith_failed("cannot write %s: %s", CONFIG_FILE, strerror(-r)) : KITH_DONE;
+}
+
+/* ---- the daemon ---- */
+
+static int run(const char *const *argv)
+{
+    int status = -1;
+    pid_t pid = fork();
+
+    if (pid == 0) {
+        execvp(argv[0], (char *const *)(uintptr_t)argv);
+        _exit(127);
+    }
+    if (pid > 0)
+        waitpid(pid, &status, 0);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 127;
+}
+
+/* Beside this program, in the neighbouring sbin, or wherever the shell finds it. */
+static const char *find_kithd(struct arena *mem)
+{
+    char self[4096];
+    ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
+
+    self[len > 0 ? len : 0] = '\0';
+    char *slash = strrchr(self, '/');
+
+    if (slash)
+        *slash = '\0';
+    char *paths[] = {arena_printf(mem, "%s/kithd", self),
+                     arena_printf(mem, "%s/../sbin/kithd", self)};
+
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        if (access(paths[i], X_OK) == 0)
+            return paths[i];
+    }
+    return "kithd";
+}
+
+/* On its own, as a child of nobody here. */
+static void start_alone(const char *program)
+{
+    pid_t pid = fork();
+
+    if (pid == 0 && setsid() >= 0 && fork() == 0) {
+        int log = open(LOG_FILE, O_WRONLY | O_CREAT | O_APPEND, 0640),
+            none = open("/dev/null", O_RDONLY);
+
+        signal(SIGPIPE, SIG_DFL);
+        dup2(none, STDIN_FILENO);
+        dup2(log, STDOUT_FILENO);
+        dup2(log, STDERR_FILENO);
+        execlp(program, "kithd", "--config", CONFIG_FILE, (char *)NULL);
+        _exit(127);
+    }
+    if (pid == 0)
+        _exit(0);
+    if (pid > 0)
+        waitpid(pid, NULL, 0);
+}
+
+/* What the daemon says of itself once it answers, and is a member; NULL: it does not. */
+static const struct info *wait_for_daemon(struct kith *k, bool joins)
+{
+    const struct get_info request = {0};
+    kith_time until_us = ask_now() + READY_US;
+
+    do {
+        struct ask a = ask_once(k, WIRE_GET_INFO, &request, 1000);
+        const struct info *info = a.answer;
+
+        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INFO && !ulid_is_zero(&info->cluster) &&
+            (!joins || info->members_alive > 1))
+            return info;
+        ask_hang_up(k);
+        ask_pause();
+    } while (ask_now() < until_us);
+    return NULL;
+}
+
+static int start(struct kith *k, bool joins)
+{
+    bool systemd = access(SYSTEMD, F_OK) == 0;
+
+    if (!systemd)
+        start_alone(find_kithd(&k->mem));
+    else if (run((const char *const[]){"systemctl", "enable", "--now", "kithd", NULL}) != 0)
+        return kith_failed("systemd did not start the daemon: see `systemctl status kithd`");
+    const struct info *info = wait_for_daemon(k, joins);
+
+    if (!info)
+        return kith_failed("the daemon %s: see %s",
+                           joins ? "does not answer, or no other member does" : "does not answer",
+                           systemd ? "`journalctl -u kithd`" : LOG_FILE);
+    buf_printf(&k->out, BYTES_FMT " is a member of cluster %s, with %u alive\n",
+               BYTES_ARG(info->name), ulid_text(&info->cluster).s, info->members_alive);
+    return KITH_DONE;
+}
+
+/* ---- the first host, and the next ones ---- */
+
+static void wipe(struct buf *secret)
+{
+    if (secret->len)
+        keys_wipe(secret->data, secret->len);
+    buf_deinit(secret);
+}
+
+/* The line for the next host: its token is good for a day, and for any number of hosts. */
+static void invite(struct kith *k, const struct cluster_keys *keys, const char *addr)
+{
+    struct bytes seed = bytes_str(addr);
+    struct buf encoded = {0};
+
+    issue_token(
+        &encoded, keys,
+        (struct token_request){
+            .kind = PRINCIPAL_KIND_NODE, .seeds = &seed, .seeds_n = 1, .expires_ms = DAY_MS});
+    buf_str(
+        &k->out,
+        "\nOn each further host, within a day, as root (the token in it is a secret):\n\n  kith setup ");
+    put_word(&k->out, buf_bytes(&encoded));
+    buf_str(&k->out, "\n\n");
+    wipe(&encoded);
+}
+
+static int found(struct kith *k, const struct cluster_keys *keys, const char *addr)
+{
+    struct bytes seed = bytes_str(addr);
+    struct buf encoded = {0};
+
+    issue_token(&encoded, keys,
+                (struct token_request){.kind = PRINCIPAL_KIND_NODE,
+                                       .seeds = &seed,
+                                       .seeds_n = 1,
+                                       .ring_secret = keys->ring_secret,
+                                       .expires_ms = DAY_MS});
+    int status = write_token(k, buf_bytes(&encoded));
+
+    wipe(&encoded);
+    if (status == KITH_DONE)
+        status = write_config(k, addr);
+    return status == KITH_DONE ? start(k, /* joins= */ false) : status;
+}
+
+/* --bind, or what can be found out. NULL: said why not. */
+static const char *own_addr(struct kith *k)
+{
+    char *all;
+
+    if (args_has(&k->args, FLAG_BIND))
+        return k->args.text[FLAG_BIND];
+    const char *addr = own_addr_only(&k->mem, &all);
+
+    if (!addr)
+        kith_failed(
+            *all
+                ? "this host has several addresses: say by --bind which one the others reach it at: %s"
+                : "this host has no address but its own loopback%s: the others could not reach it",
+            all);
+    return addr;
+}
+
+static bool is_set_up(void)
+{
+    return access(CONFIG_FILE, F_OK) == 0;
+}
+
+static bool answers(struct kith *k)
+{
+    const struct get_info request = {0};
+    struct ask a = ask_once(k, WIRE_GET_INFO, &request, 1000);
+
+    ask_hang_up(k);
+    return a.result == KITH_CLIENT_OK;
+}
+
+/* One that joined: it can invite nobody, but its daemon may have ended. */
+static int go_on(struct kith *k, const char *keys)
+{
+    if (answers(k))
+        return kith_failed(
+            "this host is set up and its daemon runs; %s, which invites others, is not here: run "
+            "`kith setup` where the cluster began",
+            keys);
+    int status = start(k, /* joins= */ false);
+
+    return status == KITH_DONE ? kith_print(k) : status;
+}
+
+static int begin(struct kith *k)
+{
+    struct cluster_keys keys = {0};
+    struct buf path = {0};
+    const char *addr = own_addr(k);
+    bool known = folder_path(k, &path, FOLDER_CLUSTER_FILE) && access(buf_cstr(&path), F_OK) == 0;
+    int status = addr ? KITH_DONE : KITH_FAILED;
+
+    if (status == KITH_DONE && is_set_up() && !known) {
+        status = go_on(k, buf_cstr(&path));
+        buf_deinit(&path);
+        return status;
+    }
+    if (status == KITH_DONE)
+        status = known ? folder_read_cluster(k, &keys) : issue_cluster(k, &keys);
+    if (status == KITH_DONE && !is_set_up())
+        status = found(k, &keys, addr);
+    else if (status == KITH_DONE && !answers(k))
+        status = start(k, /* joins= */ false);
+    if (status == KITH_DONE)
+        invite(k, &keys, addr);
+    keys_wipe(&keys.issuer_seed, sizeof(keys.issuer_seed));
+    keys_wipe(&keys.ring_secret, sizeof(keys.ring_secret));
+    buf_deinit(&path);
+    return status == KITH_DONE ? kith_print(k) : status;
+}
+
+static int join(struct kith *k, const char *word)
+{
+    struct buf encoded = {0};
+    struct token token;
+    struct grant grant;
+    int status = read_token(k, word, &encoded);
+    int problem =
+        status ? 0 : token_open(&token, &grant, buf_bytes(&encoded), ask_wall_ms(), &k->mem);
+    const char *addr = k->args.text[FLAG_BIND];
+
+    if (status == KITH_DONE && problem)
+        status = kith_failed("%s", token_problem_text(problem));
+    if (status == KITH_DONE && grant.kind != PRINCIPAL_KIND_NODE)
+        status = kith_failed("this token is for a person, not for a host: `kith key new` takes it");
+    if (status == KITH_DONE && !addr && token.seeds_n > 0)
+        addr = own_addr_towards(&k->mem, token.seeds[0]);
+    if (status == KITH_DONE && !addr && !(addr = own_addr(k)))
+        status = KITH_FAILED;
+    if (status == KITH_DONE)
+        status = write_token(k, buf_bytes(&encoded));
+    if (status == KITH_DONE)
+        status = write_config(k, addr);
+    wipe(&encoded);
+    if (status == KITH_DONE)
+        status = start(k, /* joins= */ true);
+    return status == KITH_DONE ? kith_print(k) : status;
+}
+
+int kith_setup(struct kith *k)
+{
+    const char *word = kith_word(k, 0);
+
+    if (geteuid() != 0)
+        return kith_failed(
+            "this writes into /etc and starts the daemon: run it as root, or with sudo");
+    if (word && is_set_up())
+        return kith_failed(
+            "%s is there already: this host is set up. To make it a member of another cluster stop its "
+            "daemon, and remove that file and its data folder first",
+            CONFIG_FILE);
+    return word ? join(k, word) : begin(k);
+}

@@ -1,0 +1,56 @@
+#include "cmd/kith/suggest.h"
+
+#include "base/nearest.h"
+#include "cmd/kith/ask.h"
+
+#include <string.h>
+
+#define TIMEOUT_MS 1000 /* it is a favour */
+
+static const char **service_names(struct kith *k, size_t *ret_n)
+{
+    struct ask a = ask_once(k, WIRE_GET_SERVICES, &(struct get_services){0}, TIMEOUT_MS);
+    const struct services *all = a.answer;
+    bool there = a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
+    const char **names = arena_array(&k->mem, there ? all->services_n : 0, sizeof(*names));
+
+    *ret_n = there ? all->services_n : 0;
+    for (size_t i = 0; i < *ret_n; i++)
+        names[i] = arena_str(&k->mem, all->services[i].name);
+    return names;
+}
+
+static const char **member_names(struct kith *k, size_t *ret_n)
+{
+    struct ask a = ask_once(k, WIRE_GET_MEMBERS, &(struct get_members){0}, TIMEOUT_MS);
+    const struct member_list *all = a.answer;
+    bool there = a.result == KITH_CLIENT_OK && a.kind == WIRE_MEMBER_LIST;
+    const char **names = arena_array(&k->mem, there ? all->members_n : 0, sizeof(*names));
+
+    *ret_n = there ? all->members_n : 0;
+    for (size_t i = 0; i < *ret_n; i++)
+        names[i] = arena_str(&k->mem, all->members[i].name);
+    return names;
+}
+
+/* True: it was said, or one has this very name. */
+static bool compare(const char *word, const char **names, size_t n)
+{
+    const char *near = nearest(bytes_str(word), names, n);
+
+    if (near && strcmp(near, word) != 0)
+        kith_tell("did you mean %s?", near);
+    return near != NULL;
+}
+
+void suggest_names(struct kith *k)
+{
+    size_t services_n, members_n;
+    const char **services = service_names(k, &services_n);
+    const char **members = member_names(k, &members_n);
+
+    for (int i = 0; kith_word(k, i); i++) {
+        if (!compare(kith_word(k, i), services, services_n))
+            (void)compare(kith_word(k, i), members, members_n);
+    }
+}

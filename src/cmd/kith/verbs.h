@@ -1,0 +1,15 @@
+#ifndef KITH_CMD_KITH_VERBS_H
+#define KITH_CMD_KITH_VERBS_H
+/* The parts of the list of verbs, for the files that have them. All others ask kith_verb_at(). */
+#include "cmd/kith/kith.h"
+
+#define F(id) FLAG_BIT(FLAG_##id)
+
+struct verb_table {
+    const struct verb *verbs;
+    size_t count;
+};
+
+extern const struct verb_table verbs_of_bus, verbs_of_trust;
+
+#endif

@@ -1,0 +1,140 @@
+/* The verbs about whom a cluster trusts: bridges, roles, tokens and keys. */
+#include "cmd/kith/audit.h"
+#include "cmd/kith/verbs.h"
+
+static const struct verb verbs[] = {
+    {"bridges", "", 0, 0, 0, "other clusters that this one is joined with", NULL, kith_bridges},
+    {"bridge new", "NAME", 1, 1, F(EXPORT) | F(GATEWAY) | F(EXPIRES) | F(OUT) | F(FORCE),
+     "a token by which another cluster, NAME, joins this one",
+     "NAME is what it is called here. The token is good for one join. Nothing but the services of --export is told to it;\n"
+     "there they are SERVICE@ and the name of this cluster (kithd --datacenter).\n",
+     kith_bridge_new},
+    {"bridge join", "FILE", 1, 1, F(EXPORT) | F(GATEWAY) | F(AS),
+     "join the cluster that this token is of (- is standard input)",
+     "Its exports are then found as SERVICE@NAME, by this verb's --as NAME or the name that it has itself.\n",
+     kith_bridge_join},
+    {"bridge export", "NAME", 1, 1, F(EXPORT) | F(KEYS) | F(TOPICS) | F(STREAMS) | F(QUEUES),
+     "say what the other cluster may know",
+     "In place of all that it might: services, keys that it reads (?dc= of Consul's API), topics that it hears,\n"
+     "streams that it reads as STREAM@CLUSTER, and queues that it sends to as QUEUE@CLUSTER.\n",
+     kith_bridge_export},
+    {"bridge rm", "NAME", 1, 1, 0, "end a bridge, on both sides",
+     "What was found through it is gone at once. The other side ends it when it hears of it.\n",
+     kith_bridge_rm},
+    {"bridge", "NAME", 1, 1, 0, "one of them: its gateways, and what is found through it",
+     "With -o json or yaml all there is to say. STATE is invited, joining, up, down or refused; WHY what the other side said.\n",
+     kith_bridges},
+    {"residency", "[FILE]", 0, 1, 0, "what may only go to clusters in some places",
+     "With FILE (- is standard input) its rules take the place of all there are; an empty one removes them. A rule beats every\n"
+     "--export: what was told and may not be there is withdrawn. `kith bridge NAME -o yaml` says what is held.\n",
+     kith_residency},
+    {"cluster place", "PLACE", 1, 1, 0, "say where this cluster is, such as EU/DE",
+     "Signed with the cluster's keys, which are in the operator's folder: other clusters can rely on it.\n",
+     kith_cluster_place},
+    {"standby new", "NAME CLUSTER", 2, 2, F(SERVICES) | F(KEYS) | F(QUEUES) | F(ROLES) | F(AUTO),
+     "have another cluster stand by for services, keys, queues and roles",
+     "It has to say `kith standby accept`, too. Then it has a copy of them, which nobody starts or changes there.\n",
+     kith_standby_new},
+    {"standby accept", "NAME CLUSTER", 2, 2, 0, "stand by for what that cluster calls so",
+     "That cluster says what is to run here after a takeover, and what the roles of the realm allow here: accept it only from one\n"
+     "that you trust with that.\n",
+     kith_standby_accept},
+    {"standby rm", "NAME", 1, 1, 0, "copy a realm no longer",
+     "Where it runs it goes on. A copy stays, with its services stopped. Say it in both clusters.\n",
+     kith_standby_rm},
+    {"standby", "[NAME]", 0, 1, 0, "realms: what one cluster runs and another stands by for",
+     "STATE is what this cluster is for it: active, standby, asked (to take over), stopping, fetching (what was written\n"
+     "last) or offered. EQUAL: both have the same, since or not since SINCE.\n",
+     kith_standby},
+    {"takeover", "NAME", 1, 1, F(LOST) | F(DRILL),
+     "make this cluster, which stands by, the active one",
+     "The other one stops first, and nothing is lost. With --lost, when it is gone, that is not waited for: should it live\n"
+     "after all, it stops when it hears of it, and `kith conflicts` there has what it wrote meanwhile. With --drill nothing is\n"
+     "taken over: services run as drill-NAME, and `kith standby` shows how long it took until all were well.\n",
+     kith_takeover},
+    {"verify", "NAME", 1, 1, 0, "whether both clusters have the same of a realm",
+     "Ends with status 0 if they do.\n", kith_verify},
+    {"login", "[FILE | - | URL [ISSUER]]", 0, 2, 0, "act in the name of a token from now on",
+     "The token is typed in, or read from FILE or standard input, and kept in the operator's folder. It needs no key beside it.\n"
+     "With a peer's URL you get one by logging in with your browser. $KITH_TOKEN comes before it, and --key before both.\n",
+     kith_login},
+    {"logout", "", 0, 0, F(REVOKE), "forget that token; --revoke also ends it", NULL, kith_logout},
+    {"whoami", "", 0, 0, 0, "who you are to the peer, and what you may do", NULL, kith_whoami},
+    {"can", "[WHO] RIGHT OBJECT", 2, 3, 0, "whether somebody may do something, and by which rule",
+     "kith can ci write key:shop/cart. WHO is a token's name or accessor, a role, or bridge:NAME for another cluster; else\n"
+     "you. RIGHT is see, read, write, run or grant. An OBJECT with * at its end means all that begin so.\n"
+     "Exit status 0: yes; 1: no.\n",
+     kith_can},
+    {"role list", "", 0, 0, 0, "the roles, with their rules", NULL, kith_role_list},
+    {"role show", "NAME", 1, 1, 0, "a role as a file, to be applied again", NULL, kith_role_show},
+    {"role apply", "FILE", 1, 1, F(FORCE) | F(ACK),
+     "make or change the roles of a file: all or none",
+     "role: shop\nrules: [{may: run, on: \"service:shop-*\"}, {deny: \"key:shop/payment\"}]\n"
+     "See docs/access.md. A change after which no token may grant any more needs --force.\n",
+     kith_role_apply},
+    {"role rm", "NAME", 1, 1, F(FORCE) | F(ACK), "take a role from all holders", NULL,
+     kith_role_rm},
+    {"token create", "NAME", 1, 1, F(ROLE) | F(EXPIRES) | F(OUT) | F(FORCE) | F(ACK),
+     "make a token that may do what its roles say",
+     "For `kith login`, $KITH_TOKEN, HTTP and the dashboard, at any peer. It lasts 12h; --expires 0 is for ever. It is shown\n"
+     "once: the cluster keeps only its hash.\n",
+     kith_token_create},
+    {"token list", "", 0, 0, F(ALL), "those tokens; with --all also ended ones and instances'",
+     NULL, kith_token_list},
+    {"token revoke", "NAME|ACCESSOR", 1, 1, F(ACK), "end a token, or all of a name, for good",
+     "Every peer refuses it as soon as it hears of it; with --ack all, when this ends.\n",
+     kith_token_revoke},
+    {"issuer apply", "FILE", 1, 1, F(ACK), "let people log in by OpenID Connect",
+     "The issuer's keys are fetched now, and not again until the next apply. See docs/access.md.\n",
+     kith_issuer_apply},
+    {"issuer list", "", 0, 0, 0, "the issuers at which people can log in", NULL, kith_issuer_list},
+    {"issuer rm", "NAME", 1, 1, F(ACK), "drop an issuer and its tokens", NULL, kith_issuer_rm},
+    {"audit on", "", 0, 0, F(SIZE) | F(AGE) | F(ALL) | F(ACK),
+     "have every host log each change and each refusal",
+     "Each host keeps its own lines: 1GiB of them for 90d, or as --size and --age say. With --all it also logs what programs\n"
+     "repeat to show that they live: renewals of sessions, reports of checks, figures.\n",
+     kith_audit_on},
+    {"audit off", "", 0, 0, F(ACK), "log nothing more; the lines that there are stay", NULL,
+     kith_audit_off},
+    {"audit status", "", 0, 0, 0, "whether the audit log is on, and how much is kept", NULL,
+     kith_audit_status},
+    {"audit verify", "[HOST | PATH [HEADS]]", 0, 2, F(SINCE),
+     "name the first line that is not as it was",
+     "Of all hosts, or of one, against the signed heads that the others hold. With PATH no peer is asked: it is a data folder\n"
+     "or a file of `kith audit export` (- is standard input), and HEADS a file of `kith audit heads`. Exit status 0: all is good.\n"
+     "With --since older lines are passed over, such as those before a break that you know of.\n",
+     kith_audit_verify},
+    {"audit export", "[HOST]", 0, 1, F(WHO) | F(OBJECT) | F(SINCE),
+     "print the logs as JSON lines, host after host",
+     "Without a filter they are exactly as the hosts keep them, and can be verified.\n",
+     kith_audit_export},
+    {"audit heads", "[HOST]", 0, 1, 0, "print the signed heads of the logs, to keep elsewhere",
+     NULL, kith_audit_heads},
+    {"audit residency", "[CLUSTER]", 0, 1, F(OBJECT) | F(SINCE),
+     "what left for other clusters, and what was held back",
+     "For each thing and cluster: by which rule, how often and how much, while the audit log was on.\n",
+     kith_audit_residency},
+    {"audit", "[HOST]", 0, 1, F(WHO) | F(OBJECT) | F(SINCE) | F(LIMIT),
+     "who changed what, and who was refused",
+     "Of all hosts, in order of time: the newest 100 lines, or those --since. It needs `kith audit on` first. With -o wide or\n"
+     "json it also shows the rule that decided and the trace id. Exit status 1: a host could not be asked.\n"
+     "See also `kith audit` with on, off, status, verify, export, heads and residency.\n",
+     kith_audit},
+    {"token new", "", 0, 0,
+     F(FOUNDER) | F(KIND) | F(ROLE) | F(SEED) | F(EXPIRES) | F(OUT) | F(FORCE),
+     "make a token to join with",
+     "Asks no peer; needs the folder that `kith cluster init` made. The token is a secret: whoever holds it can\n"
+     "become what it grants until it expires. Give it to a host as `kithd --token FILE`, or to a person, who\n"
+     "makes a key of it by `kith key new FILE`.\n",
+     kith_token_new},
+    {"key new", "TOKENFILE", 1, 1, F(NAME) | F(FORCE),
+     "make your own operator's or client's key out of a token",
+     "Asks no peer. Writes operator.key into the operator's folder; `kith -a ADDR` uses it from then on.\n",
+     kith_key_new},
+    {"cluster rotate", "", 0, 0, 0, "give the cluster new keys, while everything runs",
+     kith_cluster_rotate_help, kith_cluster_rotate},
+    {"cluster keys", "", 0, 0, 0, "which hosts lack the latest keys", NULL, kith_cluster_keys},
+    {"key renew", "FILE", 1, 1, 0, "update your key after a rotation", NULL, kith_key_renew},
+};
+
+const struct verb_table verbs_of_trust = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -1,0 +1,27 @@
+#ifndef KITH_CMD_KITH_WAIT_H
+#define KITH_CMD_KITH_WAIT_H
+/*
+ * `--wait`: until services are as they were asked for, as the peer that was asked sees it (get_rollout). It says on
+ * stderr what is missing, whenever that is something else.
+ */
+#include "base/time.h"
+#include "cmd/kith/kith.h"
+
+/* Unless --timeout says otherwise. */
+#define WAIT_TIMEOUT_MS      60000
+#define WAIT_MOVE_TIMEOUT_MS 600000 /* data are brought */
+
+struct wait {
+    const struct bytes *names;
+    uint32_t names_n;
+    bool version; /* they got another one: it fails as soon as that is known to be bad */
+    bool removed; /* until they are gone */
+};
+
+/* KITH_DONE, or KITH_FAILED, which has been said. */
+int wait_for_services(struct kith *k, const struct wait *w, kith_time deadline_us);
+
+/* The same for one command, whatever it changes: until the peer that took it says that it is in effect. */
+int wait_for_command(struct kith *k, const struct ulid *id, kith_time deadline_us);
+
+#endif

@@ -1,0 +1,474 @@
+#include "cmd/kithd/kithd_flags.h"
+#include "base/nearest.h"
+#include "cmd/kithd/kithd_given.h"
+#include "cmd/kithd/kithd_tags.h"
+#include "daemon/net/server_sockets.h"
+#include "daemon/transfer/stream_actor.h"
+#include "os/log.h"
+#include "spec/config.h"
+#include "spec/spec_load.h"
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define PORTS_DEFAULT "20000-29999"
+#define USER_DEFAULT  "nobody"
+#define BACK_DEFAULT  (60 * KITH_SEC)
+#define DEVICES_MAX   16 /* of a host */
+#define IMAGE_DEFAULT (UINT64_C(10) << 30)
+#define FLAGS_MAX     64 /* names of flags; there are fewer */
+
+/* ---- the flags ---- */
+
+static const struct flag table[] = {
+    {"--data", "DIR", "data folder (default " FLAGS_DATA ")"},
+    {"--name", "NAME", "of this host (default its host name)"},
+    {"--bind", "ADDR|URI", "where to listen (default 127.0.0.1); may be repeated"},
+    {"--advertise", "ADDR|URI", "where others reach it (default: what is bound); may be repeated"},
+    {"--seed", "ADDR[:PORT]", "a peer to join by; may be repeated"},
+    {"--token", "FILE", "join token, see `kith token new`"},
+    {"--restore", "FILE", "bring back what `kith backup` wrote, at this start"},
+    {"--tag", "K=V", "shown with this member; may be repeated"},
+    {"--profile", "lan|wan", "time-outs for one site or several (default lan)"},
+    {"--conflicts", "TIME", "overwritten concurrent values are kept so long (default 24h)"},
+    {"--horizon", "TIME", "who is dead for so long is forgotten with its rows (default 30d)"},
+    {"--vote-away", "TIME", "who is away for so long has no vote until it is back (default 15m)"},
+    {"--back-within", "TIME", "after SIGTERM others expect it back so soon (default 60s)"},
+    {"--fold", "SIZE", "the synced log goes into the file at this size (default 16MiB)"},
+    {"--stream-rate", "SIZE", "a second, of data on their way to other hosts (default 64MiB)"},
+    {"--image-size", "SIZE", "of a container's image, at most (default 10GiB)"},
+    {"--hook", "PROGRAM", "that work flows for healing run here (docs/healing.md)"},
+    {"--devices", "NAME=N[:MODEL]", "that services may ask for, such as gpu=4:A100 (at most 16)"},
+    {"--reserve", "cpu=N,memory=SIZE", "of this host, which is not for services; also disk=SIZE"},
+    {"--overcommit", "cpu=N",
+     "services may claim N times what there is (default 1.5); memory, disk"},
+    {"--config", "FILE", "YAML file; every flag is a key in it"},
+    {"--messages", NULL, "this host may carry the message bus: one host, or three, run NATS then"},
+    {"--insecure", NULL, "no keys at all; on loopback addresses only"},
+    {"--port-base", "N", "first port of the daemon's own (default 5484)"},
+    {"--ports", "LOW-HIGH", "given to services (default " PORTS_DEFAULT ")"},
+    {"--user", "NAME", "of services that name none, as root (default " USER_DEFAULT ")"},
+    {"--lookup", "DIR", "folder that applications look services up in (default DATA/lookup)"},
+    {"--lookup-group", "NAME", "may look up (default: everybody on the host)"},
+    {"--history", "on|off", "keep figures over time, 20 MiB of them (default on)"},
+};
+
+/* Those of HTTP and DNS stand between these two. */
+static const struct flag last[] = {
+    {"--log-level", "LEVEL", "debug, info, warn or error (default info)"},
+    {"--sample", NULL, "print a configuration file with every key, explained"},
+    {"--manual", NULL, "print the manual page, for man(1)"},
+    {"--version", NULL, "print the version"},
+    {"--help", NULL, "print this; -h does, too"},
+};
+
+#define TABLE_COUNT (sizeof table / sizeof *table)
+#define LAST_COUNT  (sizeof last / sizeof *last)
+
+size_t flags_count(void)
+{
+    return TABLE_COUNT + kithd_http_flags_n + kithd_dns_flags_n + LAST_COUNT;
+}
+
+const struct flag *flags_at(size_t i)
+{
+    if (i < TABLE_COUNT)
+        return &table[i];
+    i -= TABLE_COUNT;
+    if (i < kithd_http_flags_n)
+        return &kithd_http_flags[i];
+    i -= kithd_http_flags_n;
+    return i < kithd_dns_flags_n ? &kithd_dns_flags[i] : &last[i - kithd_dns_flags_n];
+}
+
+void flags_help(struct buf *out)
+{
+    buf_str(
+        out,
+        "usage: kithd [FLAG]...\n"
+        "The daemon of one host. SIGTERM ends it and leaves its services running, to be\n"
+        "adopted at the next start, which others wait for; SIGINT leaves the cluster. When the\n"
+        "system goes down, and as process 1 of a container, it leaves by SIGTERM too: its\n"
+        "services end with it.\n\n");
+    for (size_t i = 0; i < flags_count(); i++) {
+        const struct flag *f = flags_at(i);
+        if (f->value != NULL)
+            buf_printf(out, "  %-14s %-12s %s\n", f->name, f->value, f->help);
+        else
+            buf_printf(out, "  %-27s %s\n", f->name, f->help);
+    }
+    buf_str(
+        out,
+        "\nSeveral ways to this daemon, the most wanted first: --bind and --advertise take an IP\n"
+        "address (tcp at --port-base), tcp://ADDR[:PORT], ws://ADDR[:PORT] (WebSocket, by default 10\n"
+        "ports above) and ipc:///PATH (for peers on this host: PATH.probe, .pub and .bulk). `auto` is\n"
+        "the only address that this host has besides loopback, as in most containers.\n");
+}
+
+/* ---- the command line ---- */
+
+static const struct flag *find(const char *arg, size_t len)
+{
+    if (len == 2 && strncmp(arg, "-h", len) == 0)
+        return find("--help", strlen("--help"));
+    for (size_t i = 0; i < flags_count(); i++)
+        if (strlen(flags_at(i)->name) == len && strncmp(flags_at(i)->name, arg, len) == 0)
+            return flags_at(i);
+    return NULL;
+}
+
+static int refuse_unknown(const char *arg, size_t len, struct buf *why)
+{
+    const char *names[FLAGS_MAX];
+    size_t n = flags_count();
+    for (size_t i = 0; i < n; i++)
+        names[i] = flags_at(i)->name;
+    const char *near = nearest(bytes_of(arg, len), names, n);
+    if (near != NULL)
+        buf_printf(why, "no flag %.*s: did you mean %s?\n", (int)len, arg, near);
+    else
+        buf_printf(why, "no flag %.*s: see kithd --help\n", (int)len, arg);
+    return 1;
+}
+
+static bool only_prints(const struct given *g)
+{
+    return g->help || g->version || g->sample || g->manual;
+}
+
+/* What is said for one start and is no key of the configuration; false: it is one. */
+static bool take_own(struct given *g, const char *name, const char *value)
+{
+    g->help = g->help || strcmp(name, "--help") == 0;
+    g->version = g->version || strcmp(name, "--version") == 0;
+    g->sample = g->sample || strcmp(name, "--sample") == 0;
+    g->manual = g->manual || strcmp(name, "--manual") == 0;
+    if (strcmp(name, "--config") == 0)
+        g->file = value;
+    else if (strcmp(name, "--restore") == 0)
+        g->restore = value;
+    else
+        return only_prints(g);
+    return true;
+}
+
+static int take(struct given *g, const struct flag *f, const char *value, struct arena *mem,
+                struct buf *why)
+{
+    const char *wanted = arena_printf(mem, "%s %s", f->name, f->value != NULL ? f->value : "");
+    struct spec_errors errors;
+    if (value[0] == '\0') {
+        buf_printf(why, "%s: has no value; write %s\n", f->name, wanted);
+        return 1;
+    }
+    if (take_own(g, f->name, value))
+        return 0;
+    spec_errors_init(&errors, "", (struct bytes){0}, mem);
+    if (config_take(&g->config, f->name + 2, bytes_str(value), wanted, mem, &errors) == 0)
+        return 0;
+    buf_printf(why, "%s\n", errors.list[0].what);
+    return 1;
+}
+
+/* As its help says, some may be. */
+static void note_given(struct given *g, const struct flag *f)
+{
+    uint64_t bit = 1;
+    for (size_t i = 0; flags_at(i) != f; i++)
+        bit <<= 1;
+    if ((g->flags & bit) != 0 && f->value != NULL && strstr(f->help, "may be repeated") == NULL)
+        g->twice = f->name;
+    g->flags |= bit;
+}
+
+/* Reads argv[*at], and its value, which may stand behind '=' or in the next argument. */
+static int read_flag(struct given *g, char **argv, int *at, struct arena *mem, struct buf *why)
+{
+    const char *arg = argv[*at];
+    size_t len = strcspn(arg, "=");
+    const struct flag *f = find(arg, len);
+    if (f == NULL)
+        return refuse_unknown(arg, len, why);
+    const char *value = arg[len] == '=' ? arg + len + 1 : NULL;
+    if (f->value == NULL && value != NULL) {
+        buf_printf(why, "%s takes no value\n", f->name);
+        return 1;
+    }
+    note_given(g, f);
+    if (f->value == NULL)
+        value = "true"; /* as the file has a switch */
+    else if (value == NULL)
+        value = argv[*at + 1] != NULL ? argv[++*at] : "";
+    return take(g, f, value, mem, why);
+}
+
+static int read_argv(struct given *g, int argc, char **argv, struct arena *mem, struct buf *why)
+{
+    for (int i = 1; i < argc; i++)
+        if (read_flag(g, argv, &i, mem, why) != 0)
+            return 1;
+    return 0;
+}
+
+/* ---- the file ---- */
+
+static void prefer(struct bytes *field, struct bytes other)
+{
+    if (field->len == 0)
+        *field = other;
+}
+
+/* Takes from the file what no flag has said. */
+static void merge(struct config *c, const struct config *file)
+{
+    prefer(&c->data, file->data);
+    prefer(&c->name, file->name);
+    prefer(&c->token, file->token);
+    prefer(&c->ports, file->ports);
+    prefer(&c->user, file->user);
+    prefer(&c->devices, file->devices);
+    prefer(&c->reserve, file->reserve);
+    prefer(&c->overcommit, file->overcommit);
+    prefer(&c->lookup, file->lookup);
+    prefer(&c->lookup_group, file->lookup_group);
+    prefer(&c->log_level, file->log_level);
+    kithd_http_merge(c, file);
+    kithd_dns_merge(c, file);
+    if (c->binds_n == 0) {
+        c->binds = file->binds;
+        c->binds_n = file->binds_n;
+    }
+    if (c->advertises_n == 0) {
+        c->advertises = file->advertises;
+        c->advertises_n = file->advertises_n;
+    }
+    if (c->seeds_n == 0) {
+        c->seeds = file->seeds;
+        c->seeds_n = file->seeds_n;
+    }
+    if (c->tags_n == 0) {
+        c->tags = file->tags;
+        c->tags_n = file->tags_n;
+    }
+    if (c->profile == CONFIG_PROFILE_UNSET)
+        c->profile = file->profile;
+    if (c->history == CONFIG_HISTORY_UNSET)
+        c->history = file->history;
+    if (c->conflicts_us == 0)
+        c->conflicts_us = file->conflicts_us;
+    if (c->horizon_us == 0)
+        c->horizon_us = file->horizon_us;
+    if (c->vote_away_us == 0)
+        c->vote_away_us = file->vote_away_us;
+    if (c->stream_rate == 0)
+        c->stream_rate = file->stream_rate;
+    if (c->hook.len == 0)
+        c->hook = file->hook;
+    if (c->image_bytes == 0)
+        c->image_bytes = file->image_bytes;
+    if (c->back_us == 0)
+        c->back_us = file->back_us;
+    if (c->fold_bytes == 0)
+        c->fold_bytes = file->fold_bytes;
+    if (c->port_base == 0)
+        c->port_base = file->port_base;
+    c->insecure = c->insecure || file->insecure;
+    c->messages = c->messages || file->messages;
+    c->doors = file->doors; /* they are no flag */
+    c->doors_n = file->doors_n;
+}
+
+static int read_file(struct given *g, struct arena *mem, struct buf *why)
+{
+    struct buf text = {0};
+    struct spec_errors errors;
+    struct config file = {0};
+    int rc = spec_load(g->file, &text, mem, &errors);
+    if (rc == 0)
+        rc = config_read(&file, buf_bytes(&text), mem, &errors);
+    if (rc == 0)
+        merge(&g->config, &file);
+    else
+        spec_errors_print(&errors, why);
+    buf_deinit(&text);
+    return rc != 0;
+}
+
+/* ---- checks and defaults ---- */
+
+static bool is_loopback(const char *addr)
+{
+    struct in_addr v4;
+    struct in6_addr v6;
+    if (inet_pton(AF_INET, addr, &v4) == 1)
+        return ntohl(v4.s_addr) >> 24 == 127;
+    return inet_pton(AF_INET6, addr, &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6);
+}
+
+/* Every way's address, or none: without keys whoever reaches a port may do everything. */
+static bool all_loopback(const struct ways_list *list)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        char host[64];
+        if (sscanf(list->bases[i], "%*[a-z]://[%63[^]]", host) != 1 &&
+            sscanf(list->bases[i], "%*[a-z]://%63[^:/]", host) != 1)
+            continue; /* ipc */
+        if (!is_loopback(host))
+            return false;
+    }
+    return true;
+}
+
+static int read_ways(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
+{
+    struct ways_told told = {.binds = c->binds,
+                             .binds_n = c->binds_n,
+                             .advertises = c->advertises,
+                             .advertises_n = c->advertises_n,
+                             .seeds = c->seeds,
+                             .seeds_n = c->seeds_n,
+                             .port_base = f->port_base};
+    struct ways_read ways;
+    if (ways_read(&ways, &told, mem, why) != 0)
+        return 1;
+    f->bind = ways.bind;
+    f->advertise = ways.advertise;
+    f->binds = ways.binds;
+    f->advertised = ways.advertised;
+    if (!f->insecure || all_loopback(&f->binds))
+        return kithd_http_read(&f->http, c, ways.http, f->name, mem, why) != 0 ||
+               kithd_dns_read(&f->dns, c, ways.dns, mem, why) != 0;
+    buf_printf(why,
+               "--insecure: only on a loopback address such as 127.0.0.1, and --bind is %s; "
+               "make keys with `kith cluster init` and `kith token new`\n",
+               f->bind);
+    return 1;
+}
+
+static int read_range(struct flags *f, struct bytes text, struct arena *mem, struct buf *why)
+{
+    unsigned low, high;
+    char rest;
+    const char *s = text.len > 0 ? arena_str(mem, text) : PORTS_DEFAULT;
+    if (sscanf(s, "%5u-%5u%c", &low, &high, &rest) == 2 && low > 0 && low <= high &&
+        high <= UINT16_MAX) {
+        f->port_low = (uint16_t)low;
+        f->port_high = (uint16_t)high;
+        return 0;
+    }
+    buf_printf(why, "--ports \"%s\": write LOW-HIGH, such as " PORTS_DEFAULT "\n", s);
+    return 1;
+}
+
+static int read_level(struct flags *f, struct bytes text, struct arena *mem, struct buf *why)
+{
+    const char *s = text.len > 0 ? arena_str(mem, text) : "info";
+    if (log_parse_level(&f->log_level, s) == 0)
+        return 0;
+    buf_printf(why, "--log-level \"%s\": write debug, info, warn or error\n", s);
+    return 1;
+}
+
+/* ADDR[:PORT] as the URI of a probe ROUTER. An IPv6 address with a port stands in brackets. */
+static struct bytes seed_uri(struct bytes seed, struct arena *mem)
+{
+    char *s = arena_str(mem, seed);
+    char *colon = strrchr(s, ':');
+    if (strstr(s, "://") != NULL)
+        return bytes_str(s);
+    bool ipv6 = s[0] != '[' && colon != NULL && strchr(s, ':') != colon;
+    bool has_port = colon != NULL && !ipv6 && isdigit((unsigned char)colon[1]);
+    const char *open = ipv6 ? "[" : "", *close = ipv6 ? "]" : "";
+    char *uri =
+        has_port ? arena_printf(mem, "tcp://%s", s)
+                 : arena_printf(mem, "tcp://%s%s%s:%d", open, s, close, SERVER_SOCKETS_PORT_BASE);
+    return bytes_str(uri);
+}
+
+static const char *text_or(struct bytes text, const char *other, struct arena *mem)
+{
+    return text.len > 0 ? arena_str(mem, text) : other;
+}
+
+/* Services get paths of these folders, and have other working directories. */
+static const char *absolute(const char *path, struct arena *mem)
+{
+    char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
+    const char *whole = here != NULL ? arena_printf(mem, "%s/%s", here, path) : path;
+    free(here);
+    return whole;
+}
+
+/* The host's name up to the first dot, in lower case. */
+static const char *host_name(struct arena *mem)
+{
+    char name[65] = "";
+    gethostname(name, sizeof name - 1);
+    name[strcspn(name, ".")] = '\0';
+    for (char *p = name; *p != '\0'; p++)
+        *p = (char)tolower((unsigned char)*p);
+    return arena_str(mem, bytes_str(name[0] != '\0' ? name : "host"));
+}
+
+static int finish(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
+{
+    f->data = text_or(c->data, FLAGS_DATA, mem);
+    f->socket = c->data.len > 0 ? arena_printf(mem, "%s/kithd.sock", f->data) : FLAGS_SOCKET;
+    f->data = absolute(f->data, mem);
+    f->lookups = absolute(c->lookup.len > 0 ? arena_str(mem, c->lookup)
+                                            : arena_printf(mem, "%s/lookup", f->data),
+                          mem);
+    f->lookup_group = text_or(c->lookup_group, NULL, mem);
+    f->name = c->name.len > 0 ? arena_str(mem, c->name) : host_name(mem);
+    f->token = text_or(c->token, NULL, mem);
+    f->user = geteuid() == 0 ? text_or(c->user, USER_DEFAULT, mem) : "";
+    f->wan = c->profile == CONFIG_PROFILE_WAN;
+    f->history = c->history != CONFIG_HISTORY_OFF;
+    f->conflicts_us = c->conflicts_us;
+    f->horizon_us = c->horizon_us;
+    f->vote_away_us = c->vote_away_us;
+    f->back_us = c->back_us > 0 ? c->back_us : BACK_DEFAULT;
+    f->fold_bytes = c->fold_bytes;
+    f->stream_rate = c->stream_rate != 0 ? c->stream_rate : STREAM_ACTOR_RATE;
+    f->hook = text_or(c->hook, NULL, mem);
+    f->image_bytes = c->image_bytes != 0 ? c->image_bytes : IMAGE_DEFAULT;
+    f->insecure = c->insecure;
+    f->bind_by_default = c->binds_n == 0;
+    f->check_scripts = c->check_scripts;
+    f->check_other_hosts = c->check_other_hosts;
+    f->port_base = c->port_base != 0 ? (uint16_t)c->port_base : SERVER_SOCKETS_PORT_BASE;
+    struct bytes *seeds = arena_array(mem, c->seeds_n, sizeof *seeds);
+    for (uint32_t i = 0; i < c->seeds_n; i++)
+        seeds[i] = seed_uri(c->seeds[i], mem);
+    f->seeds = seeds;
+    f->seeds_n = c->seeds_n;
+    if (kithd_tags_read(f, c, mem, why) != 0 || read_ways(f, c, mem, why) != 0 ||
+        read_range(f, c->ports, mem, why) != 0 || kithd_shares_read(&f->shares, c, mem, why) != 0 ||
+        read_level(f, c->log_level, mem, why) != 0)
+        return 1;
+    if (f->http.entry_cert != NULL) /* HAProxy has another working directory */
+        f->http.entry_cert = absolute(f->http.entry_cert, mem);
+    return 0;
+}
+
+int flags_read(struct flags *ret, int argc, char **argv, struct arena *mem, struct buf *why)
+{
+    struct given g = {0};
+    *ret = (struct flags){0};
+    if (read_argv(&g, argc, argv, mem, why) != 0)
+        return 1;
+    ret->help = g.help;
+    ret->version = g.version;
+    ret->sample = g.sample;
+    ret->manual = g.manual;
+    if (only_prints(&g))
+        return 0;
+    if (g.file != NULL && read_file(&g, mem, why) != 0)
+        return 1;
+    ret->restore = g.restore;
+    ret->twice = g.twice;
+    return finish(ret, &g.config, mem, why);
+}

@@ -1,0 +1,165 @@
+#include "cmd/kithd/kithd_http.h"
+
+#include "os/listen.h"
+
+#include <string.h>
+
+#define HTTPS          "https://" /* before an address: speak TLS there */
+#define DATACENTER     "kith"
+#define DATACENTER_MAX 63
+
+const struct flag kithd_http_flags[] = {
+    {"--http", "ADDR:PORT",
+     "where HTTP is answered, or none (default: --bind, 2 above --port-base)"},
+    {"--http-name", "NAME", "a name that HTTP is reached by, such as a proxy's; may be repeated"},
+    {"--http-cert", "FILE", "certificate for --http https://ADDR:PORT, with those that signed it"},
+    {"--http-key", "FILE", "its key"},
+    {"--http-log", "FILE", "a line for each HTTP request (default: none)"},
+    {"--ingress", "ADDR:PORT,...",
+     "where services with `ingress` are reached from outside; https://ADDR:PORT by TLS"},
+    {"--ingress-cert", "PATH", "certificate and key for that in one file, or a folder of such"},
+    {"--datacenter", "NAME", "how Consul's clients call this cluster (default: kith)"},
+    {"--check-scripts", NULL, "checks of registrations may run programs here"},
+    {"--check-other-hosts", NULL, "and ask other hosts than the registration's"},
+};
+const size_t kithd_http_flags_n = sizeof kithd_http_flags / sizeof *kithd_http_flags;
+
+/* ---- the file ---- */
+
+static void prefer(struct bytes *field, struct bytes other)
+{
+    if (field->len == 0)
+        *field = other;
+}
+
+void kithd_http_merge(struct config *c, const struct config *file)
+{
+    prefer(&c->http_log, file->http_log);
+    prefer(&c->datacenter, file->datacenter);
+    prefer(&c->ingress, file->ingress);
+    prefer(&c->ingress_cert, file->ingress_cert);
+    c->check_scripts = c->check_scripts || file->check_scripts;
+    c->check_other_hosts = c->check_other_hosts || file->check_other_hosts;
+    prefer(&c->http_cert, file->http_cert);
+    prefer(&c->http_key, file->http_key);
+    if (c->https_n == 0) {
+        c->https = file->https;
+        c->https_n = file->https_n;
+    }
+    if (c->http_names_n == 0) {
+        c->http_names = file->http_names;
+        c->http_names_n = file->http_names_n;
+    }
+}
+
+/* ---- checks and defaults ---- */
+
+/* One address; `tls`: there is a certificate. Without keys there is no token either, so other hosts must not reach
+ * it. */
+static int check_address(const char *address, bool insecure, bool tls, struct buf *why)
+{
+    struct sockaddr_storage addr;
+    socklen_t len;
+    bool https = strncmp(address, HTTPS, strlen(HTTPS)) == 0;
+    if (listen_parse(https ? address + strlen(HTTPS) : address, &addr, &len) != 0)
+        buf_printf(why,
+                   "--http \"%s\": write ADDR:PORT in numbers, such as 127.0.0.1:5486 or "
+                   "[::1]:5486, or https://ADDR:PORT\n",
+                   address);
+    else if (https && !tls)
+        buf_printf(why, "--http %s: needs --http-cert FILE and --http-key FILE\n", address);
+    else if (insecure && !listen_is_loopback((const struct sockaddr *)&addr))
+        buf_printf(why, "--http %s: with --insecure only on a loopback address\n", address);
+    else
+        return 0;
+    return 1;
+}
+
+/* As Consul has them: they stand in URLs and in names of DNS. */
+static int read_place(struct flags_http *f, const struct config *c, struct arena *mem,
+                      struct buf *why)
+{
+    struct bytes name = c->datacenter;
+
+    f->datacenter = name.len > 0 ? arena_str(mem, name) : DATACENTER;
+    for (size_t i = 0; i < name.len; i++) {
+        if (strchr("abcdefghijklmnopqrstuvwxyz0123456789-_", name.data[i]) != NULL &&
+            name.len <= DATACENTER_MAX)
+            continue;
+        buf_printf(why, "--datacenter \"%s\": up to 63 of a to z, 0 to 9, - and _\n",
+                   f->datacenter);
+        return 1;
+    }
+    return 0;
+}
+
+static int read_names(struct flags_http *f, const struct config *c, const char *own,
+                      struct arena *mem, struct buf *why)
+{
+    for (uint32_t i = 0; i < c->http_names_n; i++) {
+        const char *name = f->names[f->names_n++] = arena_str(mem, c->http_names[i]);
+        if (strpbrk(name, ":/* ") == NULL)
+            continue;
+        buf_printf(why, "--http-name \"%s\": write a host's name alone, such as kith.example.com\n",
+                   name);
+        return 1;
+    }
+    f->names[f->names_n++] = own;
+    f->names[f->names_n++] =
+        "consul"; /* what some of its clients always say; nobody can register it */
+    return 0;
+}
+
+static int read_entries(struct flags_http *f, const struct config *c, struct arena *mem,
+                        struct buf *why)
+{
+    struct sockaddr_storage addr;
+    socklen_t len;
+    char *rest = arena_str(mem, c->ingress);
+
+    f->entry_cert = c->ingress_cert.len > 0 ? arena_str(mem, c->ingress_cert) : NULL;
+    for (char *one; c->ingress.len > 0 && (one = strsep(&rest, ",")) != NULL;) {
+        one += strspn(one, " ");
+        bool https = strncmp(one, HTTPS, strlen(HTTPS)) == 0;
+        if (f->entries_n == CONFIG_MAX_HTTP ||
+            listen_parse(https ? one + strlen(HTTPS) : one, &addr, &len) != 0) {
+            buf_printf(why,
+                       "--ingress \"%s\": write ADDR:PORT in numbers, such as 0.0.0.0:80, or "
+                       "https://0.0.0.0:443; up to %d with commas\n",
+                       one, CONFIG_MAX_HTTP);
+            return 1;
+        }
+        if (https && f->entry_cert == NULL) {
+            buf_printf(why, "--ingress %s: needs --ingress-cert PATH\n", one);
+            return 1;
+        }
+        f->entries[f->entries_n++] = one;
+    }
+    return 0;
+}
+
+int kithd_http_read(struct flags_http *ret, const struct config *c, const char *otherwise,
+                    const char *name, struct arena *mem, struct buf *why)
+{
+    *ret = (struct flags_http){.by_default = c->https_n == 0};
+    ret->log = c->http_log.len > 0 ? arena_str(mem, c->http_log) : NULL;
+    ret->cert = c->http_cert.len > 0 ? arena_str(mem, c->http_cert) : NULL;
+    ret->key = c->http_key.len > 0 ? arena_str(mem, c->http_key) : NULL;
+    if ((ret->cert == NULL) != (ret->key == NULL)) {
+        buf_str(why, "--http-cert and --http-key: give both, or none\n");
+        return 1;
+    }
+    if (read_entries(ret, c, mem, why) != 0 || read_place(ret, c, mem, why) != 0 ||
+        read_names(ret, c, name, mem, why) != 0)
+        return 1;
+    if (ret->by_default && otherwise != NULL)
+        ret->addresses[ret->addresses_n++] = otherwise;
+    if (c->https_n == 1 && bytes_equal_str(c->https[0], "none"))
+        return 0;
+    for (uint32_t i = 0; i < c->https_n; i++) {
+        const char *address = ret->addresses[ret->addresses_n++] = arena_str(mem, c->https[i]);
+        if (check_address(address, c->insecure, ret->cert != NULL, why) != 0)
+            return 1;
+    }
+    return 0;
+}

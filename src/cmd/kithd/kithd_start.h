@@ -1,0 +1,52 @@
+#ifndef KITH_CMD_KITHD_START_H
+#define KITH_CMD_KITHD_START_H
+/* What the daemon consists of, and the event that starts its peer: who it is, what the host has, and what was
+ * stored. */
+#include "api/dns/dns.h"
+#include "cmd/kithd/kithd_flags.h"
+#include "cmd/kithd/kithd_history.h"
+#include "daemon/alerts/mender.h"
+#include "daemon/loop.h"
+#include "daemon/probe/checks.h"
+#include "daemon/shell_lookups.h"
+#include "daemon/supervise/procs.h"
+#include "http/http.h"
+#include "pki/token.h"
+#include "store/identity.h"
+
+#include <sys/resource.h>
+
+struct daemon {
+    struct flags flags;
+    struct arena mem;
+    struct arena loaded; /* stored rows, until the machine has them */
+    struct store *store;
+    struct lookup_file *lookups;
+    struct shell_lookups told;
+    struct identity identity;
+    struct sign_pair sign;
+    struct buf token; /* encoded; empty: none */
+    struct token opened;
+    char *kith_run;
+    struct rlimit files; /* open ones, as the daemon was started */
+    int signal_fd;
+    struct notify notify;
+    struct procs *procs; /* until its actor takes it over */
+    struct stream_actor_config streams;
+    struct mender_config mender;
+    struct mesh_actor_config mesh;
+    struct buf pass; /* the token of HTTP */
+    struct http_config http_config;
+    struct http *http; /* NULL: none */
+    struct dns_config dns_config;
+    struct dns *dns; /* NULL: none */
+    struct kithd_history history;
+    struct loop_parts parts;
+};
+
+/* All but what is stored. */
+void kithd_start_fill(struct event_start *s, struct daemon *d);
+/* What is stored, and what is to be restored. 0, or 1: it has said why not. */
+int kithd_start_load(struct event_start *s, struct daemon *d);
+
+#endif

@@ -1,0 +1,12 @@
+#ifndef KITH_CMD_KITHD_TAGS_H
+#define KITH_CMD_KITHD_TAGS_H
+/* What others are told of this host: its tags, and as such also that it may carry the message bus
+ * (control/bus/bus_service.h), and which ways into that it asks for. */
+#include "base/arena.h"
+#include "cmd/kithd/kithd_flags.h"
+#include "spec/config.h"
+
+/* 0, or appends to `why` what is wrong. */
+int kithd_tags_read(struct flags *f, const struct config *c, struct arena *mem, struct buf *why);
+
+#endif

@@ -1,0 +1,33 @@
+#ifndef KITH_CONTROL_BRIDGE_RIGHTS_H
+#define KITH_CONTROL_BRIDGE_RIGHTS_H
+/*
+ * Another cluster is a principal with the role bridge:NAME (auth/rolebook.h), and may() decides what it asks for or
+ * sends. That comes on top of exports and residency rules (may_leave.h), so a role can only take away.
+ *
+ *   finds a service          see service:NAME        calls it through gateways   write service:NAME
+ *   reads a key              read key:NAME           hears a topic               read topic:NAME
+ *   has a copy of a stream   read stream:NAME        sends to a queue            write stream:NAME
+ *
+ * What is the other cluster's own goes by the name that it has here:
+ *
+ *   its messages are heard here   write topic:NAME@CLUSTER      its stream is copied here   write stream:NAME@CLUSTER
+ *   its queue gets what is sent here                            read stream:NAME@CLUSTER
+ *
+ * A realm is an agreement of its own, and no role cuts its copy: half of one could not be taken over.
+ */
+#include "auth/rolebook.h"
+#include "control/federation/bridge_rows.h"
+
+bool bridge_may(const struct rolebook *roles, struct bytes bridge, enum access_right right,
+                enum object_kind kind, struct bytes name);
+/* The same of NAME@CLUSTER. */
+bool bridge_may_own(const struct rolebook *roles, struct bytes bridge, enum access_right right,
+                    enum object_kind kind, struct bytes name);
+
+/* For `kith can`: by realms, the role, exports and residency rules together. `need` is about one thing. One sentence is
+ * appended to `text`; *ret has a role only where a rule of it decided. */
+void bridge_rights_explain(const struct context *c, const struct turn *t, const struct bridge *of,
+                           const struct access_rule *need, struct authority_verdict *ret,
+                           struct buf *text);
+
+#endif

@@ -1,0 +1,82 @@
+#ifndef KITH_CONTROL_BRIDGES_H
+#define KITH_CONTROL_BRIDGES_H
+/*
+ * Bridges: what joins this cluster with others, without a main one. Each side says which of its services the other may
+ * find (exports.h), and holds what it is told as rows of its own (imports.h), which lookups show as SERVICE@CLUSTER.
+ *
+ * Gateways (gateways.h) of the side that joined make connections to two of the other side, which serve both ways; the
+ * other side makes some only when there are none for BRIDGES_ALONE. Once a second each end says by a digest what there
+ * is to be had, and at once when that changes. Whoever holds something else asks for what differs; the first carrier
+ * does at once, others a moment later, if it is still so then. So nobody has to be chosen, two that do the same do no
+ * harm, and what is lost on any way is repaired within seconds.
+ *
+ * Trust: a token (bridge_token) is good for one join, by the key in it. From then on each side knows the other one's
+ * issuer key and the key of its gateways, which is made of the ring's secret: no ring key leaves its cluster. A frame
+ * from another cluster is read by nothing but this.
+ *
+ * A cluster without bridges has no socket for them, and nothing here is ever due.
+ */
+#include "control/federation/bridge_work.h"
+#include "control/federation/parcels.h"
+#include "control/federation/probing.h"
+#include "control/federation/relays.h"
+#include "control/federation/remote_kv.h"
+#include "control/federation/standby/realms.h"
+
+#define BRIDGES_BEAT   (1 * KITH_SEC)
+#define BRIDGES_SILENT (3 * KITH_SEC) /* and three round trips: the other end is gone */
+#define BRIDGES_AGAIN  (1 * KITH_SEC) /* a hello, or a question, that was not answered */
+#define BRIDGES_JOIN   (250 * KITH_MS) /* instead, of a hello with a token: it is decided meanwhile */
+#define BRIDGES_GATHER (200 * KITH_MS) /* a change behind another one is told so much later */
+#define BRIDGES_LOOK   (10 * KITH_SEC) /* what is exported is looked at again though no row changed */
+#define BRIDGES_ALONE  (5 * KITH_SEC)
+/* After its end others can still connect, to hear of it. */
+#define BRIDGES_REMEMBERED (24 * KITH_HOUR)
+#define BRIDGES_LATER      (300 * KITH_MS) /* another carrier may ask first */
+#define BRIDGES_HELLOS     20u /* read a second: each costs three checks of signatures */
+
+struct bridges {                  /* a zeroed one is valid and empty */
+    struct key32 identity, curve; /* public keys of this peer; curve is zero until it is needed */
+    struct curve_pair gate;       /* of this cluster's gateways, made of this ring's secret: */
+    struct key32 ring;
+    uint64_t place; /* hash of the place that was said */
+    bool open;      /* others may connect */
+    bool fresh;     /* rows or members changed */
+    bool stale;     /* what is exported may be something else */
+    kith_time at_us;
+    struct bridge_work *works;
+    uint32_t works_n;
+    struct bridge_links *links; /* NULL: no bridge was ever carried */
+    struct relays relays;
+    struct probing probing;
+    struct realms realms;
+    struct key_store *store; /* borrowed: who decides about votes */
+    struct crossing_arrived arrived;
+    struct reading reading;
+    struct parcels parcels;
+    kith_time hellos_us;
+    uint32_t hellos;
+};
+
+void bridges_deinit(struct bridges *b);
+void bridges_start(struct bridges *b, const struct event_start *start);
+
+/* Any row changed. True: bridges_settle() has something to do. */
+bool bridges_row(struct bridges *b, const struct row *row, kith_time now_us);
+/* A connection of this peer went down: another gateway is tried at once. */
+void bridges_link(struct bridges *b, const struct event_link *link);
+/* Answer to a check; false: of another part. */
+bool bridges_checked(struct bridges *b, const struct event_checked *e);
+/* Returns when to come again. */
+kith_time bridges_settle(struct bridges *b, struct endpoint_set *ep, struct key_store *store,
+                         struct context *c, struct turn *t);
+
+/* What this peer keeps of the bridge called so. */
+struct bridge_work *bridges_work(struct bridges *b, struct bytes name);
+/* What the other side was told last, as far as this peer knows. */
+const struct exports *bridges_exports(struct bridges *b, struct bytes name);
+
+/* The keys of this cluster's gateways; false: there are none, since it is without keys, or this peer not in it yet. */
+bool bridges_gate(struct bridges *b, const struct turn *t, struct curve_pair *ret);
+
+#endif

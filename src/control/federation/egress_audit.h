@@ -1,0 +1,35 @@
+#ifndef KITH_CONTROL_CUSTOMS_H
+#define KITH_CONTROL_CUSTOMS_H
+/*
+ * A gateway tells the audit log what it sends to another cluster and what it holds back (audit/outflow.h). While the
+ * log is off nothing is done.
+ *
+ * Messages, and keys that are asked for, are held back one by one. A service or a part of a realm is held back all the
+ * time: that is told when it begins, when the log is turned on, and once a day, so that every report has it.
+ */
+#include "control/audit/outflow.h"
+#include "control/federation/bridge_rows.h"
+
+#define CUSTOMS_AGAIN (24 * KITH_HOUR)
+#define CUSTOMS_ROLE                                                                               \
+    "its role" /* in place of a rule: that of the other cluster (bridge_rights.h) */
+
+struct context;
+
+struct customs_standing { /* what is held back all the time, as last told; a zeroed one is valid */
+    uint64_t digest;
+    int64_t settings_ms;
+    kith_time until_us;
+};
+
+bool customs_is_on(const struct context *c);
+/* Whether what has this digest is to be told now. */
+bool customs_is_due(struct customs_standing *s, const struct context *c, const struct turn *t,
+                    uint64_t digest);
+
+/* The item's cluster and place are filled in. A rule that holds something back is a residency rule's name,
+ * CUSTOMS_ROLE, or empty: it is not exported. */
+void customs_tell(const struct context *c, const struct turn *t, const struct bridge *to,
+                  struct outflow_item item);
+
+#endif

@@ -1,0 +1,175 @@
+#include "control/federation/gateways.h"
+
+#include "state/hash.h"
+#include "wire/text.h"
+
+#include <string.h>
+
+#define TCP "tcp://"
+
+static bool has_tag(const struct member *m)
+{
+    for (uint32_t i = 0; m->row && i < m->row->tags_n; i++) {
+        if (bytes_equal_str(m->row->tags[i].key, "gateway") &&
+            bytes_equal_str(m->row->tags[i].value, "yes"))
+            return true;
+    }
+    return false;
+}
+
+/* Dead ones count: a gateway that is away for a moment leaves its work to the other one, and not to all. */
+static bool any_tagged(const struct members *members)
+{
+    const struct member *m = members_first(members);
+
+    while (m && !(m->state != MEMBER_STATE_LEFT && !m->forgotten && has_tag(m)))
+        m = members_next(members, m);
+    return m != NULL;
+}
+
+bool gateways_is_one(const struct members *members, const struct ulid *node)
+{
+    const struct member *m = members_get(members, node);
+
+    return m && m->state == MEMBER_STATE_ALIVE && (has_tag(m) || !any_tagged(members));
+}
+
+static uint32_t level(const struct member *m)
+{
+    return m->row ? m->row->feature : 0;
+}
+
+uint32_t gateways_rank(const struct members *members, struct bytes bridge, const struct ulid *node)
+{
+    uint64_t own = hash64_pair(bridge, ulid_bytes(node));
+    bool tagged = any_tagged(members);
+    uint32_t before = 0;
+
+    if (!gateways_is_one(members, node))
+        return GATEWAYS_CARRIERS;
+    uint32_t own_level = level(members_get(members, node));
+
+    for (const struct member *m = members_first(members); m && before < GATEWAYS_CARRIERS;
+         m = members_next(members, m)) {
+        if (m->state == MEMBER_STATE_ALIVE && (!tagged || has_tag(m)))
+            before += level(m) == own_level ? hash64_pair(bridge, ulid_bytes(&m->id)) > own
+                                            : level(m) > own_level;
+    }
+    return before;
+}
+
+/* The number behind the last colon; 0: there is none. */
+static uint32_t port_of(struct bytes uri, size_t *ret_host_len)
+{
+    uint32_t port = 0;
+    size_t i = uri.len;
+
+    while (i > 0 && uri.data[i - 1] >= '0' && uri.data[i - 1] <= '9')
+        i--;
+    if (i == 0 || uri.data[i - 1] != ':' || uri.len - i > 5)
+        return 0;
+    for (size_t k = i; k < uri.len; k++)
+        port = 10 * port + (uint32_t)(uri.data[k] - '0');
+    *ret_host_len = i - 1;
+    return port <= UINT16_MAX ? port : 0;
+}
+
+uint32_t gateways_own(const struct members *members, const struct bytes **ret, struct arena *mem)
+{
+    struct bytes *list = arena_array(mem, GATEWAYS_TOLD, sizeof(*list));
+    uint32_t n = 0;
+
+    *ret = list;
+    for (const struct member *m = members_first(members); m && n < GATEWAYS_TOLD;
+         m = members_next(members, m)) {
+        struct bytes uri = member_uri_of_way(m, ADDR_ROLE_PROBE, 0);
+        size_t host = 0;
+        uint32_t port = port_of(uri, &host);
+
+        if (port && bytes_starts(uri, bytes_str(TCP)) && gateways_is_one(members, &m->id))
+            list[n++] = bytes_str(arena_printf(mem, "%.*s:%u", (int)host, (const char *)uri.data,
+                                               port + GATEWAYS_ABOVE));
+    }
+    return n;
+}
+
+static bool is_host(struct bytes host)
+{
+    for (size_t i = 0; i < host.len; i++) {
+        uint8_t c = host.data[i];
+
+        if (c <= ' ' || c >= 0x7f || c == '/' || c == '@' || c == '*' || c == ';')
+            return false;
+    }
+    return host.len > 0;
+}
+
+struct bytes gateways_uri(struct bytes text, struct arena *mem)
+{
+    bool bracket = text.len && text.data[text.len - 1] == ']';
+    size_t host = text.len;
+
+    if (bytes_starts(text, bytes_str(TCP)))
+        text = bytes_of(text.data + strlen(TCP), text.len - strlen(TCP));
+    host = text.len;
+    uint32_t port = bracket ? 0 : port_of(text, &host);
+    struct bytes name = bytes_of(text.data, host);
+    bool colon = memchr(name.data, ':', name.len) != NULL;
+
+    if (!is_host(name) || (colon && name.data[0] != '['))
+        return (struct bytes){0};
+    return bytes_str(
+        arena_printf(mem, TCP BYTES_FMT ":%u", BYTES_ARG(name), port ? port : GATEWAYS_PORT));
+}
+
+struct bytes gateways_relay(struct bytes uri, struct arena *mem)
+{
+    size_t host = 0;
+    uint32_t port = port_of(uri, &host);
+
+    if (!port || !bytes_starts(uri, bytes_str(TCP)))
+        return (struct bytes){0};
+    return bytes_str(arena_printf(mem, "%.*s:%u", (int)(host - strlen(TCP)),
+                                  (const char *)uri.data + strlen(TCP), port + 1));
+}
+
+static uint32_t octet(struct bytes host, size_t *at)
+{
+    uint32_t n = 0;
+
+    while (*at < host.len && host.data[*at] >= '0' && host.data[*at] <= '9' && n <= UINT8_MAX)
+        n = 10 * n + (uint32_t)(host.data[(*at)++] - '0');
+    *at += *at < host.len;
+    return n;
+}
+
+/* Digits and points up to the port. */
+static bool is_number(struct bytes host)
+{
+    size_t i = 0;
+
+    while (i < host.len && ((host.data[i] >= '0' && host.data[i] <= '9') || host.data[i] == '.'))
+        i++;
+    return i < host.len && host.data[i] == ':';
+}
+
+/* RFC 1918, 3927, 4193, 4291 and 6598. */
+bool gateways_is_private(struct bytes uri)
+{
+    struct bytes host = bytes_of(uri.data + strlen(TCP), uri.len - strlen(TCP));
+    static const char *const six[] = {"[::1]", "[fc", "[fd", "[fe8", "[fe9", "[fea", "[feb"};
+    size_t at = 0;
+
+    for (size_t i = 0; i < sizeof(six) / sizeof(six[0]); i++) {
+        if (bytes_starts(host, bytes_str(six[i])))
+            return true;
+    }
+    if (bytes_starts(host, bytes_str("localhost")))
+        return true;
+    if (!is_number(host))
+        return false;
+    uint32_t a = octet(host, &at), b = octet(host, &at);
+
+    return a == 10 || a == 127 || (a == 172 && b >= 16 && b < 32) || (a == 192 && b == 168) ||
+           (a == 169 && b == 254) || (a == 100 && b >= 64 && b < 128);
+}

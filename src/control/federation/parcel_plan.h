@@ -1,0 +1,28 @@
+#ifndef KITH_CONTROL_PARCEL_PLAN_H
+#define KITH_CONTROL_PARCEL_PLAN_H
+/*
+ * Which streams and queues cross which bridge (parcels.h), by exports, realms, roles and residency rules. A rule of
+ * the cluster that sends to another one's queue holds, too: it may name that QUEUE or QUEUE@CLUSTER.
+ */
+#include "control/federation/parcels.h"
+#include "wire/gen/parcel.h"
+
+enum parcel_verdict {
+    PARCEL_CROSSES,
+    PARCEL_WAITS, /* the two clusters do not agree about a realm at the moment: nothing follows from that */
+    PARCEL_ENDED, /* it is not exported, or has to stay */
+};
+
+/* Of a lane, either way; `home`: this cluster is the home of the stream or queue. */
+enum parcel_verdict parcel_plan_judge(const struct context *c, const struct turn *t,
+                                      const struct bridge *with, enum parcel_lane lane,
+                                      struct bytes name, bool home);
+
+/* Streams or queues are exported, or belong to a realm. */
+bool parcel_plan_wanted(const struct turn *t);
+
+/* Message plan_parcels. */
+void parcel_plan_answer(struct parcels *p, const struct context *c, struct turn *t,
+                        const struct incoming *in);
+
+#endif

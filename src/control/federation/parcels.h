@@ -1,0 +1,41 @@
+#ifndef KITH_CONTROL_PARCELS_H
+#define KITH_CONTROL_PARCELS_H
+/*
+ * Streams and queues of the message bus across bridges. In each cluster the service BUS_BRIDGE reads and stores the
+ * messages (bus/replicator/bus_shovel.h); the daemons carry its parcels, by the connections that the bridge has anyway:
+ *
+ *   service -> daemon of its host -> gateway -> gateway of the other cluster -> daemon -> service
+ *
+ * They keep nothing and repeat nothing: a parcel that cannot go on is dropped, and the service sends it again. What
+ * they do decide is whether it may cross (parcel_plan.h), on each of these hosts. A gateway that is asked for what is
+ * not exported says so itself, so copies are withdrawn also while the message bus of their home is down.
+ */
+#include "control/federation/bridge_links.h"
+
+/* Parcels go to a service for so long after it asked for its plan; and one is wanted so long after an offer. */
+#define PARCELS_LEASE (10 * KITH_SEC)
+
+struct bridges;
+struct context;
+
+struct parcels {        /* a zeroed one is valid */
+    uint64_t route;     /* to the service, if it runs on this host */
+    kith_time until_us; /* of that */
+    kith_time
+        offered_until_us; /* another cluster has something for this one, and no service took it */
+};
+
+/* Message carry_parcel, of the service. */
+void parcels_carry(struct bridges *b, const struct context *c, struct turn *t,
+                   const struct incoming *in);
+/* Message pass_parcel, of another member. */
+void parcels_passed(struct bridges *b, const struct context *c, struct turn *t,
+                    struct bytes payload);
+/* Message bridge_parcel, of the other side. */
+void parcels_heard(struct bridges *b, const struct context *c, struct turn *t,
+                   const struct bridge_link *from, struct bytes payload);
+
+/* Something is to cross, there is no service for it, and this member is the one to apply it. */
+bool parcels_lack_service(const struct parcels *p, const struct context *c, const struct turn *t);
+
+#endif

@@ -1,0 +1,63 @@
+#ifndef KITH_CONTROL_REALM_WORK_H
+#define KITH_CONTROL_REALM_WORK_H
+/*
+ * What a gateway keeps of one realm (realms.h), and how it gets the copy: what has changed is told as it comes, and
+ * whoever has another digest than the other side's asks for what differs.
+ */
+#include "control/federation/agreement.h"
+#include "control/federation/egress_audit.h"
+#include "control/federation/standby/ballot.h"
+#include "control/federation/standby/copies.h"
+
+#define REALM_WORK_PATIENT (400 * KITH_MS) /* what differs is mostly on its way */
+#define REALM_WORK_AGAIN   (1 * KITH_SEC)
+/* What belongs to one is looked at so long after it changed; and later where there is much of it. */
+#define REALM_WORK_GATHER (100 * KITH_MS)
+#define REALM_WORK_EACH   10 /* microseconds a row */
+
+struct bridge_link;
+struct context;
+
+struct realm_work {
+    struct bytes name; /* owned */
+    struct copies copies;
+    struct customs_standing held;
+    struct agreement agreement;
+    bool stale;
+    kith_time made_us; /* the copies; 0: never */
+    uint64_t said;     /* hash of what the other side was told last, but for the digest */
+    kith_time said_us;
+    /* Of the other side, by what it said last. */
+    bool heard, active, waits, kept;
+    uint64_t epoch, digest;
+    kith_time heard_us;
+    kith_time differs_us; /* since then; 0: it does not */
+    kith_time asked_us;
+    uint64_t *want; /* owned: rows that were asked for */
+    uint32_t want_n;
+    kith_time still_us; /* nothing runs any more since then; 0: something does */
+    struct ballots ballot;
+    kith_time wanted_us; /* when the other side last wanted to be the active one; 0: it does not */
+};
+
+void realm_work_deinit(struct realm_work *w);
+/* When the copies are to be made anew. */
+kith_time realm_work_look_at(const struct realm_work *w);
+/* Makes them. `push`: the other side is told of what has changed. */
+void realm_work_look(struct realm_work *w, const struct context *c, struct turn *t,
+                     const struct realm *of, const struct bridge *with,
+                     const struct bridge_link *push);
+/* This side takes the other one's data, as they are now. */
+bool realm_work_takes(const struct realm_work *w, const struct realm_row *r);
+/* Asks for what differs. Returns when to come again. */
+kith_time realm_work_follow(struct realm_work *w, struct turn *t, struct realm *of,
+                            const struct bridge_link *up);
+
+/* bridge_copy_ask and bridge_copy_told, of the other side. */
+void realm_work_asked(struct context *c, struct turn *t, const struct bridge_link *from,
+                      struct bytes payload);
+void realm_work_told(struct realm_work *w, struct context *c, struct turn *t,
+                     const struct realm *of, const struct bridge *with,
+                     const struct bridge_copy_told *says);
+
+#endif

@@ -1,0 +1,22 @@
+#ifndef KITH_CONTROL_KEY_STORE_H
+#define KITH_CONTROL_KEY_STORE_H
+/* Keys, locks and sessions: the parts of this folder, which work on one another. */
+#include "control/kv/control_keys.h"
+#include "control/kv/forwarding.h"
+#include "control/kv/keyfeed.h"
+#include "control/kv/paxos/acceptor.h"
+#include "control/kv/paxos/proposer.h"
+#include "control/kv/paxos/voting.h"
+#include "control/kv/sessions.h"
+
+struct key_store { /* a zeroed one is valid and empty */
+    struct control_keys keys;
+    struct keyfeed keyfeed;
+    struct proposer keeper; /* what this peer decides about keys */
+    struct voting voting;   /* who decides with it */
+    struct acceptor holder; /* what it holds of what proposers decide */
+    struct sessions sessions;
+    struct forwardings handovers; /* requests that other peers answer */
+};
+
+#endif

@@ -1,0 +1,105 @@
+#ifndef KITH_CONTROL_PROPOSER_H
+#define KITH_CONTROL_PROPOSER_H
+/*
+ * Decides what is conditional about keys: compare and set, locks, transactions. One peer at a time does, the first of
+ * the live voters by rendezvous hashing of a fixed id (place.h); the others hand their clients' requests to it
+ * (control_keys.h).
+ *
+ * No two proposers ever decide against each other, also when members differ about who it is, and whatever is lost, late
+ * or restarted: a decision takes three rounds, each answered by more than half of the voter set, the dead in it among
+ * them (voting.h).
+ *
+ *     read   what do you hold of these keys? And follow nobody with an earlier ballot any more.
+ *     hold   keep these rows, shown to nobody. When a majority does it is decided, and clients are answered.
+ *     show   the rows are taken in by all; before a majority has them, nothing else is held.
+ *
+ * A proposer that finds in `read` that something was to be held, and not that a majority has shown it, finishes that
+ * first, whole: so what one transaction writes is written by whoever comes after, or by nobody. Source: Lamport, "Paxos
+ * Made Simple" (2001), one register without a log, as in Rystsov, "CASPaxos" (2018), whose value here is the rows of
+ * whichever keys are asked about.
+ *
+ * A side of a cut cluster that has no majority refuses, and has written nothing. How many votes there are says the
+ * proposer or anybody who answers, whoever knows most. Two things do not hold: plain writes do not go through here, so
+ * one can follow a decision that it did not know; and whoever is forgotten or has left is not counted any more.
+ *
+ * Requests that come while a decision is under way are decided together after it, at most PROPOSER_BATCH_OPS
+ * operations, so that many clients cost no more rounds than one.
+ */
+#include "base/arena.h"
+#include "control/kv/paxos/acceptor.h"
+#include "state/turn.h"
+
+#define PROPOSER_REQUESTS_MAX 256u
+#define PROPOSER_BATCH_OPS    64u
+#define PROPOSER_BATCH_BYTES  655360u        /* of requests: one of the longest value at least */
+#define PROPOSER_READ_BYTES   (2u << 20)     /* of the rows that they are about, as they are here */
+#define PROPOSER_TIME         (3 * KITH_SEC) /* for a request, until it is decided */
+#define PROPOSER_RETRY        (250 * KITH_MS) /* whoever has not answered is asked again */
+#define PROPOSER_LEFT                                                                              \
+    (2 * KITH_SEC) /* what is held for so long and not shown was left: it is finished */
+#define PROPOSER_AGAIN (100 * KITH_MS) /* after another ballot was met: up to twice this */
+
+struct context;
+struct key_store;
+struct proposer_work;
+struct voting_count;
+
+struct proposer_request {
+    uint64_t route, correlation;
+    bool inside;          /* nobody waits for an answer */
+    bool forwarded;       /* from another peer */
+    struct bytes payload; /* a change_keys, owned */
+    kith_time until_us;
+};
+
+enum proposer_phase { PROPOSER_IDLE, PROPOSER_READ, PROPOSER_HOLD, PROPOSER_SHOW };
+
+struct proposer_member { /* who was asked in this phase */
+    struct ulid node;
+    bool answered;
+};
+
+struct proposer {                           /* a zeroed one is valid: nothing to decide */
+    struct proposer_request *queue, *batch; /* owned */
+    uint32_t queue_n, batch_n;
+    enum proposer_phase phase;
+    bool reigns; /* `ballot` was refused by nobody yet */
+    struct ballot ballot, settled;
+    uint64_t settled_set;            /* by which that was shown to a majority */
+    uint64_t number, settled_number; /* of the last that was held, and shown to a majority */
+    uint64_t round;                  /* the highest that was met */
+    uint64_t ask;                    /* correlation of this phase's questions */
+    struct buf question;
+    struct proposer_member *members; /* owned */
+    uint32_t members_n, answered_n, refused_n, known;
+    uint64_t set; /* stamp of the voter set that this phase's questions name; 0: there is none */
+    bool changes; /* what is decided is the next one */
+    uint32_t all; /* so many have to answer at least: the first set */
+    bool differ;  /* and somebody knows other members */
+    struct voting_count *count; /* in mem */
+    struct ballot held;         /* the latest that answers to read spoke of */
+    uint64_t held_number;
+    uint32_t held_shown; /* how many have shown it */
+    bool too_many;
+    bool blind;            /* this peer could not take in what a member holds: its clock is wrong */
+    struct bytes *records; /* in mem: those found held, then those to be held */
+    uint32_t records_n;
+    struct proposer_work *work; /* in mem */
+    struct arena mem;
+    uint64_t token; /* own disk, before anybody hears of it */
+    kith_time asked_us, until_us, again_us;
+    uint64_t decisions, refusals, adoptions; /* counted, for `kith info` */
+};
+
+void proposer_deinit(struct proposer *k);
+
+/* Takes the request, of a client or handed on by another peer; it is answered later. `in` NULL: nobody waits. */
+void proposer_take(struct key_store *store, struct context *c, struct turn *t,
+                   const struct incoming *in, bool forwarded, struct bytes payload);
+/* Answer of a member: message keys_told. */
+void proposer_told(struct key_store *store, struct context *c, struct turn *t,
+                   const struct incoming *in);
+/* Goes on with what is under way. Returns when to come again. */
+kith_time proposer_settle(struct key_store *store, struct context *c, struct turn *t);
+
+#endif

@@ -1,0 +1,292 @@
+#include "daemon/alerts/alert_sender.h"
+#include "base/mem.h"
+#include "daemon/actor_message.h"
+#include "daemon/transfer/program.h"
+#include "os/clock.h"
+#include "os/http_get.h"
+#include "view/view_alerts.h"
+#include "wire/text.h"
+#include <errno.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define EVENTS_MAX 16
+
+struct message { /* on its way, or free */
+    struct alert_sender *sender;
+    uint64_t number; /* 0: free */
+    void *request;   /* of http_get */
+    struct program program;
+    kith_time until_us;
+    bool mends; /* it is a step of healing */
+};
+
+struct alert_sender {
+    const struct mender_config *mender;
+    zsock_t *pipe;
+    struct pollset set;
+    int epoll_fd;
+    struct http_get *http;
+    struct message messages[ALERT_SENDER_MAX];
+};
+
+static void report(const struct alert_sender *s, uint64_t number, const char *why)
+{
+    struct report *r = report_new(EVENT_NOTIFIED);
+    r->event.notified.number = number;
+    r->event.notified.why = arena_bytes(&r->mem, bytes_str(why));
+    mail_send(s->pipe, r);
+}
+
+static void report_mended(const struct message *m, bool refused, const char *text)
+{
+    struct report *r = report_new(EVENT_MENDED);
+    r->event.mended.number = m->number;
+    r->event.mended.refused = refused;
+    r->event.mended.text = wire_text_make(&r->mem, bytes_str(text), HEAL_TRY_TEXT_MAX);
+    mail_send(m->sender->pipe, r);
+}
+
+static void end(struct message *m, const char *why)
+{
+    if (m->request != NULL)
+        http_get_cancel(m->sender->http, m->request);
+    program_stop(&m->program);
+    if (m->mends)
+        report_mended(m, /* refused= */ true, why);
+    else
+        report(m->sender, m->number, why);
+    m->request = NULL;
+    m->number = 0;
+}
+
+/* ---- by HTTP ---- */
+
+static void post(struct message *m, const struct effect_notify *e, const struct alert_list *list)
+{
+    static const char *const headers[] = {"Content-Type: application/json", "User-Agent: kith"};
+    struct buf body = {0};
+    struct arena mem = {0};
+    const char *why = NULL;
+    view_alerts_webhook(&body, list);
+    struct http_question q = {.url = arena_str(&mem, e->webhook),
+                              .headers = headers,
+                              .headers_n = sizeof headers / sizeof *headers,
+                              .body = buf_bytes(&body)};
+    m->request = http_get_start(m->sender->http, &q, m, &why);
+    if (m->request == NULL)
+        end(m, why);
+    buf_deinit(&body);
+    arena_deinit(&mem);
+}
+
+static void take_results(struct alert_sender *s)
+{
+    struct http_result r;
+    char why[64];
+    while (http_get_result(s->http, &r)) {
+        struct message *m = r.owner;
+        m->request = NULL;
+        snprintf(why, sizeof why, "it answers with status %ld", r.status);
+        if (r.status >= 200 && r.status <= 299)
+            end(m, "");
+        else
+            end(m, r.status != 0 ? why : r.why);
+    }
+}
+
+/* ---- by mail ---- */
+
+static void on_sent(void *arg, int status, const char *why)
+{
+    end(arg, status == 0 ? "" : why);
+}
+
+/* It is short enough for the socket to take it at once. */
+static void hand_over(int fd, struct bytes text)
+{
+    while (text.len > 0) {
+        ssize_t n = send(fd, text.data, text.len, MSG_NOSIGNAL | MSG_DONTWAIT);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0)
+            return; /* the program ends without all of it, and says so */
+        text = bytes_of(text.data + n, text.len - (size_t)n);
+    }
+}
+
+static void mail(struct message *m, const struct effect_notify *e, const struct alert_list *list)
+{
+    struct buf text = {0}, why = {0};
+    struct arena mem = {0};
+    struct program_plan plan = {
+        .argv = {"sendmail", "-i", "--", arena_str(&mem, e->mail)},
+        .joined = true,
+        .ended = on_sent,
+        .arg = m,
+    };
+    view_alerts_mail(&text, list, e->mail);
+    if (program_start(&m->program, &m->sender->set, &plan, &why) != 0) {
+        end(m, buf_cstr(&why));
+    } else {
+        hand_over(plan.to_fd, buf_bytes(&text));
+        close(plan.to_fd);
+        close(plan.from_fd);
+    }
+    buf_deinit(&text);
+    buf_deinit(&why);
+    arena_deinit(&mem);
+}
+
+/* ---- steps of healing ---- */
+
+static void on_mended(void *arg, int status, const char *why)
+{
+    struct message *m = arg;
+    const char *said = m->program.said;
+    if (status != 0) {
+        end(m, why);
+        return;
+    }
+    m->program.said[strcspn(said, "\n")] = '\0';
+    report_mended(m, /* refused= */ false, *said != '\0' ? said : "it worked");
+    m->number = 0;
+}
+
+static void mend(struct message *m, const struct effect_mend *e)
+{
+    struct arena mem = {0};
+    struct program_plan plan;
+    struct buf text = {0};
+    const char *why = NULL;
+    if (!mender_plan(m->sender->mender, e, &plan, &why, &mem)) {
+        end(m, why);
+    } else {
+        plan.ended = on_mended;
+        plan.arg = m;
+        if (program_start(&m->program, &m->sender->set, &plan, &text) != 0)
+            end(m, buf_cstr(&text));
+    }
+    buf_deinit(&text);
+    arena_deinit(&mem);
+}
+
+/* ---- the actor ---- */
+
+/* NULL: there is no place, and that was reported. */
+static struct message *place(struct alert_sender *s, uint64_t number, bool mends, kith_time for_us)
+{
+    static const char why[] = "too much at once";
+    struct message full = {.sender = s, .number = number};
+    struct message *m = s->messages;
+    while (m < s->messages + ALERT_SENDER_MAX && m->number != 0)
+        m++;
+    if (m < s->messages + ALERT_SENDER_MAX) {
+        m->sender = s;
+        m->number = number;
+        m->mends = mends;
+        m->until_us = clock_now_us() + for_us;
+        return m;
+    }
+    if (mends)
+        report_mended(&full, /* refused= */ true, why);
+    else
+        report(s, number, why);
+    return NULL;
+}
+
+static void tell(struct alert_sender *s, const struct effect_notify *e)
+{
+    struct message *m = place(s, e->number, /* mends= */ false, ALERT_SENDER_TIME);
+    struct alert_list list;
+    struct arena mem = {0};
+    struct wire_error err;
+    if (m == NULL)
+        return;
+    if (alert_list_decode(&list, e->alerts, &mem, &err) != 0)
+        end(m, "the message cannot be read");
+    else if (e->webhook.len > 0)
+        post(m, e, &list);
+    else
+        mail(m, e, &list);
+    arena_deinit(&mem);
+}
+
+static void start(struct alert_sender *s, const struct effect *e)
+{
+    struct message *m = NULL;
+    if (e->kind == EFFECT_NOTIFY)
+        tell(s, &e->notify);
+    else
+        m = place(s, e->mend.number, /* mends= */ true, e->mend.timeout_ms * KITH_MS);
+    if (m != NULL)
+        mend(m, &e->mend);
+}
+
+static void time_out(struct alert_sender *s, kith_time now_us)
+{
+    for (struct message *m = s->messages; m < s->messages + ALERT_SENDER_MAX; m++)
+        if (m->number != 0 && now_us >= m->until_us)
+            end(m, "it does not answer");
+}
+
+static kith_time deadline(const struct alert_sender *s)
+{
+    kith_time at_us = http_get_deadline(s->http);
+    for (const struct message *m = s->messages; m < s->messages + ALERT_SENDER_MAX; m++)
+        if (m->number != 0)
+            at_us = kith_time_min(at_us, m->until_us);
+    return at_us;
+}
+
+static void turn(struct alert_sender *s, bool *ret_end)
+{
+    struct epoll_event events[EVENTS_MAX];
+    pollset_wait(&s->set, deadline(s));
+    int count = epoll_wait(s->epoll_fd, events, EVENTS_MAX, 0);
+    for (int i = 0; i < count; i++)
+        http_get_ready(s->http, (int)(uint32_t)events[i].data.u64, events[i].events & EPOLLIN,
+                       events[i].events & EPOLLOUT, events[i].events & (EPOLLERR | EPOLLHUP));
+    http_get_time(s->http, clock_now_us());
+    take_results(s);
+    time_out(s, clock_now_us());
+    for (struct job *j; (j = mail_receive(s->pipe, ret_end)) != NULL;) {
+        start(s, &j->effects.items[0]);
+        job_free(j);
+    }
+}
+
+static void actor(zsock_t *pipe, void *arg)
+{
+    struct alert_sender *s = arg;
+    struct pollset_item jobs = {0}, events = {0};
+    bool over = false;
+    s->pipe = pipe;
+    s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    pollset_init(&s->set);
+    pollset_add(&s->set, &jobs, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_fd(&s->set, &events, s->epoll_fd, /* tell= */ NULL, /* arg= */ NULL);
+    s->http = http_get_new(s->epoll_fd, /* tag= */ 0);
+    zsock_signal(pipe, 0);
+    while (!over)
+        turn(s, &over);
+    for (struct message *m = s->messages; m < s->messages + ALERT_SENDER_MAX; m++)
+        if (m->number != 0)
+            end(m, "the daemon ends");
+    pollset_remove(&jobs);
+    pollset_remove(&events);
+    pollset_deinit(&s->set);
+    mail_end(pipe);
+    http_get_free(s->http);
+    close(s->epoll_fd);
+    mem_free(s);
+}
+
+zactor_t *alert_sender_new(const struct mender_config *mender)
+{
+    struct alert_sender *s = mem_alloc(sizeof *s);
+    s->mender = mender;
+    return zactor_new(actor, s);
+}

@@ -1,0 +1,24 @@
+#ifndef KITH_SHELL_MENDER_H
+#define KITH_SHELL_MENDER_H
+/*
+ * Steps of healing that are a host's own (EFFECT_MEND), each a program that runs beside the daemon:
+ *
+ *     clean   kith-run clean DATA, see runner/clean.h
+ *     hook    HOOK FLOW SUBJECT, where the daemon was given a program for that; exit status 0 says that it worked
+ *
+ * What it prints first on its standard error is told to people.
+ */
+#include "base/arena.h"
+#include "daemon/transfer/program.h"
+#include "wire/effect.h"
+
+struct mender_config { /* all borrowed */
+    const char *data, *kith_run;
+    const char *hook; /* NULL: none */
+};
+
+/* False: it cannot be done here, with the reason in *ret_why. What the plan points to is in mem. */
+bool mender_plan(const struct mender_config *config, const struct effect_mend *e,
+                 struct program_plan *ret, const char **ret_why, struct arena *mem);
+
+#endif

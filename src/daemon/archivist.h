@@ -1,0 +1,13 @@
+#ifndef KITH_SHELL_ARCHIVIST_H
+#define KITH_SHELL_ARCHIVIST_H
+/*
+ * The thread that writes and reads the files of the audit log (store/audit_files.h). No change waits for it: a line is
+ * safe once it is in the registry.
+ *
+ * Takes jobs (actor_message.h): EFFECT_AUDIT. Sends reports: EVENT_AUDITED, one for each.
+ */
+#include <czmq.h>
+
+zactor_t *archivist_new(const char *data); /* the data folder; borrowed */
+
+#endif

@@ -1,0 +1,498 @@
+#include "daemon/loop.h"
+#include "daemon/actor_message.h"
+#include "daemon/alerts/alert_sender.h"
+#include "daemon/archivist.h"
+#include "daemon/counts.h"
+#include "daemon/metrics/gossip_figures.h"
+#include "daemon/net/unsent.h"
+#include "daemon/pid1.h"
+#include "daemon/shell_host.h"
+#include "daemon/shell_lookups.h"
+#include "daemon/system_down.h"
+#include "daemon/text_pages.h"
+#include "daemon/writer.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "peer/peer.h"
+#include <malloc.h>
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+struct loop {
+    const struct loop_parts *parts;
+    struct transport *transport;
+    struct peer *peer;
+    struct effects effects;
+    struct host_sampler sampler;
+    kith_time sampled_us;
+    struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
+        mesh_item, archivist_item;
+    struct gossip_figures gossip;
+    zactor_t *streams, *alerts, *mesh, *archivist; /* NULL: there was nothing for it yet */
+    struct ulid self, boot;
+    kith_time due_us;   /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
+    kith_time beat_us;  /* when readers of lookups are told next that all is well */
+    bool interrupted;   /* by a first SIGINT */
+    bool stays;         /* what runs here goes on without this daemon */
+    bool more;          /* the last event was a frame that said so */
+    uint64_t given;     /* token of the last batch that the writer was given, */
+    uint64_t written;   /* and of the last one that it is done with */
+    uint64_t rows;      /* given since the heap was, */
+    uint64_t quiet;     /* and `given` when that was looked at */
+    unsigned still;     /* samples since then in which it did not change */
+    bool counts_wanted; /* the machine asked what is counted here */
+    bool ended;
+    int exit_code;
+};
+
+/* ---- effects ---- */
+
+static void give(zactor_t *actor, struct pollset_item *item, const struct effect *e)
+{
+    mail_send(zactor_sock(actor), job_new(e));
+    pollset_touch(item);
+}
+
+static void fail(struct loop *l)
+{
+    l->ended = true;
+    l->exit_code = 1;
+}
+
+/* For actors that are started by their first use. */
+static zactor_t *wait_for(struct loop *l, struct pollset_item *item, zactor_t *actor)
+{
+    pollset_add(transport_set(l->transport), item, zsock_resolve(actor), /* tell= */ NULL,
+                /* arg= */ NULL);
+    return actor;
+}
+
+/* Byte streams have a thread from their first use on. */
+static void give_stream_actor(struct loop *l, const struct effect *e)
+{
+    const struct loop_parts *parts = l->parts;
+    if (l->streams == NULL)
+        l->streams = wait_for(l, &l->streams_item,
+                              stream_actor_new(parts->streams, transport_context(l->transport),
+                                               transport_keys(l->transport), &l->self, &l->boot));
+    give(l->streams, &l->streams_item, e);
+}
+
+static void stream(struct loop *l, const struct effect *e)
+{
+    if (e->kind == EFFECT_MOVE_DATA ||
+        (e->stream.on ? transport_let_past(l->transport, &e->stream) : l->streams != NULL))
+        give_stream_actor(l, e);
+}
+
+/* Nobody may ever do anything about an alert: then there is no such thread. */
+static void notify(struct loop *l, const struct effect *e)
+{
+    if (l->alerts == NULL)
+        l->alerts = wait_for(l, &l->alerts_item, alert_sender_new(l->parts->mender));
+    give(l->alerts, &l->alerts_item, e);
+}
+
+/* The audit log has a thread from its first use on. */
+static void give_archivist(struct loop *l, const struct effect *e)
+{
+    if (l->archivist == NULL)
+        l->archivist = wait_for(l, &l->archivist_item, archivist_new(l->parts->data));
+    give(l->archivist, &l->archivist_item, e);
+}
+
+static void start_mesh(struct loop *l)
+{
+    if (l->mesh == NULL)
+        l->mesh = wait_for(l, &l->mesh_item, mesh_actor_new(l->parts->mesh));
+}
+
+/* It is told all from the first time on: whoever begins to use it has all told again (mesh_use.h). */
+static void tell_lookup(struct loop *l, const struct effect *e)
+{
+    if (e->kind == EFFECT_LOOKUP) {
+        bool alone = l->mesh == NULL && !e->lookup.mesh_used;
+        shell_lookups_give(l->parts->lookups, alone ? job_of_step(&l->effects, e) : job_new(e));
+        pollset_touch(&l->lookups);
+        if (alone)
+            return;
+    }
+    start_mesh(l);
+    give(l->mesh, &l->mesh_item, e);
+}
+
+static void give_figures(struct loop *l, const struct effect *e, kith_time now_us)
+{
+    struct arena mem = {0};
+    struct effect all = gossip_figures_add(&l->gossip, e, l->transport, now_us, &mem);
+    give(l->parts->recorder, &l->recorder, &all);
+    arena_deinit(&mem);
+}
+
+static void ring(struct loop *l, const struct effect *e)
+{
+    if (transport_ring(l->transport, &e->ring) != 0)
+        fail(l);
+    if (l->streams != NULL)
+        give_stream_actor(l, e);
+}
+
+static void store(struct loop *l, const struct effect *e)
+{
+    l->given = e->store.token;
+    l->rows += e->store.writes_n;
+    give(l->parts->writer, &l->writer, e);
+}
+
+static void execute(struct loop *l, const struct effect *e, kith_time now_us)
+{
+    struct transport *t = l->transport;
+    switch (e->kind) {
+    case EFFECT_SEND:
+    case EFFECT_REPLY:
+    case EFFECT_PUBLISH:
+    case EFFECT_SUBSCRIBE:
+    case EFFECT_GATEWAY:
+        transport_carry(t, e, now_us);
+        break;
+    case EFFECT_RING:
+        ring(l, e);
+        break;
+    case EFFECT_ADMIT:
+        transport_admit(t, &e->admit, now_us);
+        break;
+    case EFFECT_STORE:
+        store(l, e);
+        break;
+    case EFFECT_BACKUP:
+        give(l->parts->writer, &l->writer, e);
+        break;
+    case EFFECT_CHECK:
+        give(l->parts->checks, &l->checks, e);
+        break;
+    case EFFECT_CLAIM:
+    case EFFECT_START:
+    case EFFECT_FILES:
+    case EFFECT_SIZE:
+    case EFFECT_SIGNAL:
+    case EFFECT_LEASE:
+    case EFFECT_CLEAN:
+    case EFFECT_READ_LOG:
+    case EFFECT_READ_ZONE:
+    case EFFECT_EXEC:
+        give(l->parts->procs, &l->procs, e);
+        break;
+    case EFFECT_FIGURES:
+        give_figures(l, e, now_us);
+        break;
+    case EFFECT_READ_HISTORY:
+        give(l->parts->recorder, &l->recorder, e);
+        break;
+    case EFFECT_AUDIT:
+        give_archivist(l, e);
+        break;
+    case EFFECT_NOTIFY:
+    case EFFECT_MEND:
+        notify(l, e);
+        break;
+    case EFFECT_LOOKUP:
+    case EFFECT_MESH_TRUST:
+    case EFFECT_MESH_RELAY:
+        tell_lookup(l, e);
+        break;
+    case EFFECT_KEYS:
+        if (l->parts->keys != NULL)
+            mail_send(l->parts->keys, job_new(e));
+        break;
+    case EFFECT_STREAM:
+    case EFFECT_MOVE_DATA:
+        stream(l, e);
+        break;
+    case EFFECT_LOG:
+        log_bytes(e->log.level, e->log.text);
+        break;
+    case EFFECT_COUNT:
+        l->counts_wanted = true;
+        break;
+    case EFFECT_EXPORT:
+        unsent_write(l->parts->data, e->export_text);
+        break;
+    case EFFECT_EXIT:
+        l->ended = true;
+        l->exit_code = e->again ? LOOP_AGAIN : l->exit_code;
+        break;
+    }
+}
+
+/* In order, but that the disk has its work before the answers go out that waited for the last: that takes as long. */
+static void execute_all(struct loop *l, kith_time now_us)
+{
+    const struct effects *e = &l->effects;
+    for (size_t i = 0; i < e->count; i++)
+        if (e->items[i].kind == EFFECT_STORE)
+            execute(l, &e->items[i], now_us);
+    for (size_t i = 0; i < e->count; i++)
+        if (e->items[i].kind != EFFECT_STORE)
+            execute(l, &e->items[i], now_us);
+}
+
+/* A batch is with the writer, which tells when it is done with the newest that it has. */
+static bool is_writing(const struct loop *l)
+{
+    return l->written < l->given;
+}
+
+static void step(struct loop *l, struct event *event)
+{
+    event->boot_us = clock_boot_us(); /* first: a lease counts from no later than it is asked for */
+    event->now_us = clock_now_us();
+    event->wall_us = clock_wall_us();
+    effects_reset(&l->effects);
+    if (peer_step(l->peer, event, &l->effects) < 0) {
+        log_line(LOG_ERROR_, "the peer failed in an unexpected way");
+        fail(l);
+    }
+    if (event->kind == EVENT_STORED)
+        l->written = event->token;
+    if (event->kind == EVENT_STORE_FAILED) {
+        l->written = l->given; /* what it has else it drops */
+        writer_resume(l->parts->writer);
+        pollset_touch(&l->writer);
+    }
+    l->more = event->kind == EVENT_FRAME && event->frame.more;
+    execute_all(l, event->now_us);
+}
+
+/* ---- events ---- */
+
+/* True: there may be more of the class. A few frames of a snapshot may take longer than many others: nothing else
+ * waits for more than one of them. */
+static bool take_frames(struct loop *l, enum transport_class class, int max)
+{
+    struct event event = {.kind = EVENT_FRAME};
+    kith_time now_us = clock_now_us(), until_us = now_us + LOOP_CLASS_US;
+    for (int i = 0; i < max && now_us < until_us; i++) {
+        if (!transport_receive(l->transport, class, now_us, &event.frame))
+            return false;
+        event.frame.more = class == TRANSPORT_REST;
+        step(l, &event);
+        now_us = clock_now_us();
+    }
+    return true;
+}
+
+/* What clients ask and other peers send of the registry: however much of it comes until the disk is free, it goes there
+ * and to others in one piece. Every other event takes it along; the writer's answer is one. */
+static void take_rest(struct loop *l)
+{
+    struct event event = {.kind = EVENT_FLUSH};
+    take_frames(l, TRANSPORT_REST, LOOP_REST_MAX);
+    if (l->more && !is_writing(l))
+        step(l, &event);
+}
+
+static void take_links(struct loop *l)
+{
+    struct event event = {.kind = EVENT_LINK};
+    while (transport_link(l->transport, &event.link))
+        step(l, &event);
+}
+
+static void take_reports(struct loop *l, zactor_t *actor, const struct pollset_item *item)
+{
+    if (pollset_ready(item) == 0)
+        return;
+    bool end = false;
+    for (int i = 0; i < LOOP_REPORTS_MAX; i++) {
+        struct report *r = mail_receive(zactor_sock(actor), &end);
+        if (r == NULL)
+            return;
+        step(l, &r->event);
+        report_free(r);
+    }
+}
+
+static void take_signals(struct loop *l)
+{
+    struct signalfd_siginfo s;
+    while (read(l->parts->signal_fd, &s, sizeof s) == (ssize_t)sizeof s) {
+        bool interrupt = s.ssi_signo == SIGINT;
+        struct event event = {.kind = EVENT_STOP,
+                              .leave = interrupt || pid1_is_ours() || system_is_going_down(),
+                              .back_us = l->parts->back_us};
+        if (interrupt && l->interrupted) {
+            log_line(LOG_WARN_, "interrupted again: ending at once");
+            fail(l);
+            return;
+        }
+        l->interrupted = l->interrupted || interrupt;
+        l->stays = !event.leave;
+        notify_ends(l->parts->notify);
+        log_line(LOG_INFO_, event.leave ? "leaving the cluster (SIGINT again to end at once)"
+                                        : "stopping; services stay up for the next start");
+        step(l, &event);
+    }
+}
+
+static void tell_counts(struct loop *l)
+{
+    struct arena mem = {0};
+    struct event event = {.kind = EVENT_COUNTED};
+    if (!l->counts_wanted)
+        return;
+    l->counts_wanted = false;
+    counts_take(&event.counted, l->transport, l->parts->store, &mem);
+    step(l, &event);
+    arena_deinit(&mem);
+}
+
+static void tell_time(struct loop *l, bool backlog)
+{
+    kith_time now_us = clock_now_us();
+    if (now_us < peer_deadline(l->peer)) {
+        l->due_us = KITH_NEVER;
+        return;
+    }
+    if (l->due_us == KITH_NEVER)
+        l->due_us = now_us;
+    if (backlog && now_us - l->due_us < LOOP_DRAIN_US)
+        return;
+    struct event event = {.kind = EVENT_TIME};
+    step(l, &event);
+    l->due_us = KITH_NEVER;
+}
+
+/* After all that is known has been told. */
+static void beat(struct loop *l)
+{
+    kith_time now_us = clock_now_us();
+    if (now_us < l->beat_us - LOOKUPS_BEAT_EARLY)
+        return;
+    notify_turns(l->parts->notify, now_us);
+    shell_lookups_beat(l->parts->lookups);
+    pollset_touch(&l->lookups);
+    l->beat_us = now_us + LOOKUPS_BEAT_US;
+}
+
+/* What a burst of rows took and freed lies in all heaps: the system has it back once nothing has been stored from one
+ * sample to the next. It takes milliseconds, so not for a few rows. */
+static void give_back(struct loop *l)
+{
+    bool quiet = l->quiet == l->given && !is_writing(l);
+    l->quiet = l->given;
+    l->still = quiet ? l->still + 1 : 0;
+    if (l->still == LOOP_STILL)
+        text_pages_give_up();
+    if (!quiet || l->rows < LOOP_TRIM_ROWS)
+        return;
+    malloc_trim(/* pad= */ 0);
+    l->rows = 0;
+}
+
+/* When the thread is awake anyway, or LOOP_SAMPLE_LATE later. */
+static void tell_sample(struct loop *l)
+{
+    if (clock_now_us() < l->sampled_us + LOOP_SAMPLE_US)
+        return;
+    give_back(l);
+    struct event event = {.kind = EVENT_SAMPLE, .sample = shell_host_sample(&l->sampler)};
+    step(l, &event);
+    l->sampled_us = event.now_us;
+}
+
+/* ---- the thread ---- */
+
+static kith_time deadline(const struct loop *l)
+{
+    kith_time at_us = kith_time_min(peer_deadline(l->peer), transport_deadline(l->transport));
+    at_us = kith_time_min(at_us, l->beat_us);
+    return kith_time_min(at_us, l->sampled_us + LOOP_SAMPLE_US + LOOP_SAMPLE_LATE);
+}
+
+static void turn(struct loop *l)
+{
+    pollset_wait(transport_set(l->transport), deadline(l));
+    transport_turn(l->transport, clock_now_us());
+
+    bool backlog = take_frames(l, TRANSPORT_MEMBER, LOOP_MEMBER_MAX);
+    take_frames(l, TRANSPORT_TOPIC, LOOP_TOPIC_MAX);
+    take_rest(l);
+    take_links(l);
+    take_reports(l, l->parts->writer, &l->writer);
+    take_reports(l, l->parts->procs, &l->procs);
+    take_reports(l, l->parts->checks, &l->checks);
+    take_reports(l, l->parts->lookups->actor, &l->lookups);
+    take_reports(l, l->streams, &l->streams_item);
+    take_reports(l, l->parts->recorder, &l->recorder);
+    take_reports(l, l->alerts, &l->alerts_item);
+    take_reports(l, l->mesh, &l->mesh_item);
+    take_reports(l, l->archivist, &l->archivist_item);
+    if (pollset_ready(&l->signal) != 0)
+        take_signals(l);
+    tell_sample(l);
+    tell_time(l, backlog);
+    beat(l);
+    tell_counts(l);
+}
+
+static void wait_for_all(struct loop *l)
+{
+    const struct loop_parts *parts = l->parts;
+    struct pollset *p = transport_set(l->transport);
+    pollset_add_fd(p, &l->signal, parts->signal_fd, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(p, &l->writer, zsock_resolve(parts->writer), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(p, &l->procs, zsock_resolve(parts->procs), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(p, &l->checks, zsock_resolve(parts->checks), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(p, &l->lookups, zsock_resolve(parts->lookups->actor), /* tell= */ NULL,
+                /* arg= */ NULL);
+    if (parts->recorder != NULL)
+        pollset_add(p, &l->recorder, zsock_resolve(parts->recorder), /* tell= */ NULL,
+                    /* arg= */ NULL);
+}
+
+static void wait_for_none(struct loop *l)
+{
+    pollset_remove(&l->signal);
+    pollset_remove(&l->writer);
+    pollset_remove(&l->procs);
+    pollset_remove(&l->checks);
+    pollset_remove(&l->lookups);
+    pollset_remove(&l->streams_item);
+    pollset_remove(&l->recorder);
+    pollset_remove(&l->alerts_item);
+    pollset_remove(&l->mesh_item);
+    pollset_remove(&l->archivist_item);
+}
+
+int loop_run(const struct loop_parts *parts, const struct event_start *start)
+{
+    struct loop l = {.parts = parts,
+                     .transport = parts->transport,
+                     .peer = peer_new(/* shared= */ NULL),
+                     .self = start->node,
+                     .boot = start->boot,
+                     .rows = LOOP_TRIM_ROWS};
+    struct event event = {.kind = EVENT_START, .start = *start};
+    l.due_us = KITH_NEVER;
+    wait_for_all(&l);
+    if (mesh_actor_was_here(parts->mesh->data))
+        start_mesh(&l);
+    step(&l, &event);
+    notify_ready(parts->notify);
+    arena_deinit(parts->loaded);
+    malloc_trim(/* pad= */ 0); /* that was a third of all */
+    while (!l.ended)
+        turn(&l);
+    wait_for_none(&l);
+    mail_stop(&l.streams);
+    mail_stop(&l.alerts);
+    mail_stop(&l.archivist);
+    if (!l.stays && l.exit_code != LOOP_AGAIN)
+        mesh_actor_leave(l.mesh);
+    mail_stop(&l.mesh);
+    transport_flush(l.transport, LOOP_FLUSH_US);
+    peer_free(l.peer);
+    effects_deinit(&l.effects);
+    return l.exit_code;
+}

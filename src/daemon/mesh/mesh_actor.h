@@ -1,0 +1,40 @@
+#ifndef KITH_SHELL_MESH_ACTOR_H
+#define KITH_SHELL_MESH_ACTOR_H
+/*
+ * The thread that has this host's HAProxy do what src/mesh says. It exists once something here reaches services through
+ * the mesh (control/host/mesh_use.h), or a former daemon left a HAProxy.
+ *
+ *   an endpoint came, went, or is to have another weight   a command, at once
+ *   a service came, went or changed                        the file is written and read again, at most so often that
+ *                                                          HAProxy reads for a third of the time
+ *   requests ended                                         their lines are taken every MESH_ACTOR_READ_US, and move
+ *                                                          weights every STEERING_EVERY_MS
+ *
+ * Takes jobs (actor_message.h): EFFECT_LOOKUP, EFFECT_MESH_TRUST, EFFECT_MESH_RELAY. Sends reports: EVENT_MESH, once a second
+ * while something changes.
+ */
+#include "mesh/haproxy_access.h"
+
+#include <czmq.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define MESH_ACTOR_READ_US (10 * KITH_MS)
+#define MESH_ACTOR_SOON_US (1 * KITH_MS) /* instead, while many come */
+
+struct mesh_actor_config { /* used until the actor has ended */
+    const char *data, *kith_run;
+    const char
+        *user; /* what HAProxy becomes once it has its files; NULL or empty: what the daemon is */
+    uint64_t open_files; /* limit that it gets; 0: the daemon's own */
+    struct haproxy_entry entry;
+    int (*check_certificates)(const char *path, struct buf *why); /* of the entry; 1: why not */
+};
+
+/* Whether a former daemon used it. */
+bool mesh_actor_was_here(const char *data);
+zactor_t *mesh_actor_new(const struct mesh_actor_config *config);
+/* Nothing runs here any more: HAProxy ends before the actor does. Fine with NULL. */
+void mesh_actor_leave(zactor_t *mesh);
+
+#endif

@@ -1,0 +1,78 @@
+#ifndef KITH_SHELL_PROXY_H
+#define KITH_SHELL_PROXY_H
+/*
+ * HAProxy as a process of this host. It runs under kith-run, as instances do, so it goes on while no kithd runs, and
+ * the next one takes it over. Its master reads the file again when it is told to, with the program that stands there by
+ * then: the former worker goes on until its last connection has ended, and none is lost. Where a file cannot be used,
+ * the former worker stays.
+ *
+ * In DATA/mesh: haproxy.cfg, and run/ and data/ as for instances. Its sockets lie in the folder that it runs in.
+ *
+ * One thread, that of mesh_actor.h. Questions to HAProxy wait for its answer, for PROXY_ANSWER_MS at most.
+ */
+#include "base/buf.h"
+#include "daemon/mesh/proxy_files.h"
+#include "daemon/pollset.h"
+
+#define PROXY_ANSWER_MS 1000
+#define PROXY_LOAD_US   (20 * KITH_SEC) /* a worker that is not up by then will not be */
+#define PROXY_LOOK_US   (10 * KITH_MS)  /* whether it is up, */
+#define PROXY_MASTER_US (300 * KITH_MS) /* and whether its master gave up */
+#define PROXY_WELL_US   (10 * KITH_SEC) /* what ran for so long is started again at once, */
+#define PROXY_WAIT_US   (500 * KITH_MS) /* and after this when it ends again, then twice that, */
+#define PROXY_AGAIN_US  (5 * KITH_SEC)  /* and so on, up to this */
+/* Before it is to read a file again that it could not use: while it tries to have a port nobody can connect. */
+#define PROXY_REFUSED_US (1 * KITH_MIN)
+
+struct proxy;
+
+struct proxy_config { /* borrowed as long as the proxy */
+    struct pollset *set;
+    const char *data, *kith_run;
+    uint64_t open_files; /* limit that it gets; 0: the daemon's own */
+};
+
+enum proxy_state {
+    PROXY_OFF,     /* it does not run */
+    PROXY_LOADING, /* a file was given; a former worker may answer still */
+    PROXY_UP,
+};
+
+struct proxy *proxy_new(const struct proxy_config *c); /* takes over what runs */
+void proxy_free(struct proxy *p);                      /* leaves it running */
+
+bool proxy_runs(const struct proxy *p);
+
+/* Starts it with this file and those that it names, or has it read them. Nothing before proxy_deadline(), see there. */
+void proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
+                uint32_t files_n, kith_time now_us);
+void proxy_end(struct proxy *p); /* with the connections that it has */
+
+/* After each wait of the set. */
+enum proxy_state proxy_turn(struct proxy *p, kith_time now_us);
+kith_time proxy_deadline(const struct proxy *p);
+
+/* Why it does not work; NULL: it does. */
+const char *proxy_problem(const struct proxy *p);
+bool proxy_may_load(const struct proxy *p, kith_time now_us);
+/* What it could not use is another one now: it need not wait. */
+void proxy_hurry(struct proxy *p);
+
+/* Commands, a line each, or more where one ends with << (proxy_socket.h); appends what it says to them. Not 0: it could
+ * not be asked. */
+int proxy_ask(struct proxy *p, struct bytes commands, struct buf *ret);
+
+/* The number of the socket for the file that is loaded next (haproxy_config.h). */
+unsigned proxy_next_socket(const struct proxy *p);
+
+/* Where HAProxy is to tell of requests; NULL: it cannot. */
+const char *proxy_log(const struct proxy *p);
+/* Appends what it told, a line each; returns how many there were. Then nothing wakes the thread for them until
+ * proxy_listen(): they are taken many at a time. */
+unsigned proxy_requests(struct proxy *p, struct buf *ret);
+void proxy_listen(struct proxy *p);
+
+/* Another program stands where it was started from: reading the file again changes to that. */
+bool proxy_is_outdated(struct proxy *p);
+
+#endif

@@ -1,0 +1,171 @@
+#include "daemon/mesh/proxy_socket.h"
+
+#include "os/clock.h"
+#include "runtime/rundir.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define LINE_BYTES 8000 /* HAProxy's buffers have 16 KiB */
+#define READ_BYTES 65536
+
+void proxy_socket_name(char ret[HAPROXY_SOCKET_MAX], unsigned number)
+{
+    if (number > 0)
+        snprintf(ret, HAPROXY_SOCKET_MAX, HAPROXY_SOCKET, number);
+    else
+        snprintf(ret, HAPROXY_SOCKET_MAX, "admin.sock");
+}
+
+/* Calls with each number that there is a file of. */
+static void each_number(const char *folder,
+                        void (*do_it)(const char *folder, unsigned number, unsigned *arg),
+                        unsigned *arg)
+{
+    DIR *dir = opendir(folder);
+    if (dir == NULL)
+        return;
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        char name[HAPROXY_SOCKET_MAX];
+        unsigned number;
+        if (sscanf(e->d_name, HAPROXY_SOCKET, &number) != 1)
+            continue;
+        proxy_socket_name(name, number);
+        if (strcmp(name, e->d_name) ==
+            0) /* HAProxy makes it by another one, of which this is the beginning */
+            do_it(folder, number, arg);
+    }
+    closedir(dir);
+}
+
+static void take_highest(const char *folder, unsigned number, unsigned *highest)
+{
+    char name[HAPROXY_SOCKET_MAX];
+    proxy_socket_name(name, number);
+    int fd = number > *highest ? proxy_socket_open(folder, name) : -1;
+    if (fd < 0)
+        return;
+    close(fd);
+    *highest = number;
+}
+
+unsigned proxy_socket_find(const char *folder)
+{
+    unsigned highest = 0;
+    each_number(folder, take_highest, &highest);
+    return highest;
+}
+
+static void remove_lower(const char *folder, unsigned number, unsigned *than)
+{
+    char name[HAPROXY_SOCKET_MAX], path[RUNDIR_PATH_MAX];
+    proxy_socket_name(name, number);
+    if (number < *than && rundir_path(path, folder, name, NULL))
+        unlink(path);
+}
+
+void proxy_socket_clean(const char *folder, unsigned number)
+{
+    each_number(folder, remove_lower, &number);
+}
+
+int proxy_socket_open(const char *folder, const char *name)
+{
+    struct sockaddr_un a = {.sun_family = AF_UNIX};
+    int dir = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0)
+        return -1;
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    snprintf(a.sun_path, sizeof a.sun_path, "/proc/self/fd/%d/%s", dir, name);
+    if (fd >= 0 && connect(fd, (const struct sockaddr *)&a, sizeof a) != 0) {
+        close(fd);
+        fd = -1;
+    }
+    close(dir);
+    return fd;
+}
+
+/* Not 0: it could not be sent. */
+static int send_all(int fd, struct bytes text)
+{
+    while (text.len > 0) {
+        ssize_t n = send(fd, text.data, text.len, MSG_NOSIGNAL);
+        if (n <= 0 && errno != EINTR)
+            return 1; /* it takes a line at once, or hangs */
+        if (n > 0)
+            text = bytes_of(text.data + n, text.len - (size_t)n);
+    }
+    return 0;
+}
+
+/* Appends what is there. Not 0: it has closed. */
+static int read_all(int fd, struct buf *ret)
+{
+    for (;;) {
+        buf_reserve(ret, READ_BYTES);
+        ssize_t n = recv(fd, ret->data + ret->len, READ_BYTES, 0);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0)
+            return n == 0 || errno != EAGAIN;
+        ret->len += (size_t)n;
+        if (n < READ_BYTES)
+            return 0;
+    }
+}
+
+/* How long the command at the front is, with the text that belongs to it; 0: it is one line. */
+static size_t with_text(struct bytes commands)
+{
+    const uint8_t *end = memchr(commands.data, '\n', commands.len);
+    if (end == NULL || end - commands.data < 2 || memcmp(end - 2, "<<", 2) != 0)
+        return 0;
+    const uint8_t *last = memmem(end, commands.len - (size_t)(end - commands.data), "\n\n", 2);
+    return last != NULL ? (size_t)(last - commands.data) + 2 : commands.len;
+}
+
+/* "a\nb\n" as "a;b\n" */
+static void take_line(struct buf *ret, struct bytes *commands)
+{
+    size_t all = with_text(*commands);
+    if (all > 0) {
+        buf_append(ret, commands->data, all);
+        *commands = bytes_of(commands->data + all, commands->len - all);
+        return;
+    }
+    do {
+        const uint8_t *end = memchr(commands->data, '\n', commands->len);
+        size_t len = end != NULL ? (size_t)(end - commands->data) : commands->len;
+        if (ret->len > 0 && ret->len + len > LINE_BYTES)
+            break;
+        if (ret->len > 0)
+            buf_byte(ret, ';');
+        buf_append(ret, commands->data, len);
+        len += end != NULL;
+        *commands = bytes_of(commands->data + len, commands->len - len);
+    } while (commands->len > 0 && with_text(*commands) == 0);
+    buf_byte(ret, '\n');
+}
+
+int proxy_socket_ask(int fd, struct bytes *commands, int timeout_ms, struct buf *ret)
+{
+    struct buf line = {0};
+    take_line(&line, commands);
+    int r = send_all(fd, buf_bytes(&line));
+    buf_deinit(&line);
+    kith_time until_us = clock_now_us() + timeout_ms * KITH_MS;
+    while (r == 0 && read_all(fd, ret) == 0) {
+        kith_time left_us = until_us - clock_now_us();
+        struct pollfd p = {.fd = fd, .events = POLLIN};
+        if (left_us <= 0 || poll(&p, 1, (int)(left_us / KITH_MS) + 1) == 0)
+            r = 1;
+    }
+    return r;
+}

@@ -1,0 +1,120 @@
+#include "daemon/metrics/demand_watch.h"
+
+#include "base/mem.h"
+#include "metrics/forecast/minutes.h"
+#include "metrics/store/figure.h"
+#include "metrics/store/window.h"
+
+#define MINUTE_S 60u
+#define PAST_S   (2 * 86400u - 2 * MINUTE_S) /* as far back as there are minutes */
+#define HIGHS                                                                                      \
+    (DEMAND_WATCH_AHEAD + 1) /* forecasts whose times lie between now and the last one's */
+#define STEPS 4096u
+
+struct demand_series {
+    struct bytes name; /* on the heap */
+    struct minutes *known;
+    uint64_t until_s;
+    double highs[HIGHS];
+    uint32_t highs_n;
+    bool seen;
+};
+
+static void forget(struct demand_series *s)
+{
+    mem_free((void *)(uintptr_t)s->name.data);
+    mem_free(s->known);
+}
+
+void demand_watch_deinit(struct demand_watch *w)
+{
+    for (uint32_t i = 0; i < w->count; i++)
+        forget(&w->items[i]);
+    mem_free(w->items);
+    *w = (struct demand_watch){0};
+}
+
+static struct demand_series *find(struct demand_watch *w, struct bytes name)
+{
+    uint32_t i = 0;
+    while (i < w->count && !bytes_equal(w->items[i].name, name))
+        i++;
+    if (i == DEMAND_WATCH_MAX)
+        return NULL;
+    if (i == w->count) {
+        w->items = mem_grow(w->items, ++w->count, sizeof *w->items);
+        w->items[i] =
+            (struct demand_series){.name = bytes_of(mem_copy(name.data, name.len), name.len),
+                                   .known = mem_alloc(sizeof(struct minutes))};
+        minutes_init(w->items[i].known, MINUTE_S, DEMAND_WATCH_AHEAD);
+    }
+    return &w->items[i];
+}
+
+/* The minutes that are over. */
+static void catch_up(struct demand_series *s, const struct history *h, uint32_t column,
+                     uint64_t now_s)
+{
+    uint64_t to_s = now_s / MINUTE_S * MINUTE_S;
+    if (s->until_s == 0 || s->until_s > to_s || s->until_s + PAST_S < to_s)
+        s->until_s = to_s > PAST_S ? to_s - PAST_S : 0;
+    if (s->until_s == to_s)
+        return;
+    struct window w = window_fit(h, s->until_s, to_s, MINUTE_S, STEPS, now_s);
+    uint64_t *values = mem_alloc(w.steps * sizeof *values);
+    window_read(h, &w, &column, 1, values);
+    for (uint32_t i = 0; i < w.steps; i++) {
+        if (values[i] == FIGURE_NONE)
+            continue;
+        minutes_add(s->known, w.from_s + (uint64_t)i * w.step_s, (double)values[i]);
+        s->highs[s->highs_n++ % HIGHS] = s->known->high;
+    }
+    s->until_s = to_s;
+    mem_free(values);
+}
+
+static struct figure figure_of(const struct demand_series *s, struct arena *mem)
+{
+    const struct bytes end = bytes_str("demand");
+    double most = 0;
+    for (uint32_t i = 0; i < HIGHS && i < s->highs_n; i++)
+        most = s->highs[i] > most ? s->highs[i] : most;
+    return (struct figure){
+        .series = bytes_str(arena_printf(mem, "%.*sexpected", (int)(s->name.len - end.len),
+                                         (const char *)s->name.data)),
+        .value = most < 1e15 ? (uint64_t)most : (uint64_t)1e15,
+        .unit = FIGURE_UNIT_COUNT};
+}
+
+static void drop_gone(struct demand_watch *w)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < w->count; i++) {
+        if (w->items[i].seen)
+            w->items[kept++] = w->items[i];
+        else
+            forget(&w->items[i]);
+    }
+    w->count = kept;
+    for (uint32_t i = 0; i < kept; i++)
+        w->items[i].seen = false;
+}
+
+uint32_t demand_watch_look(struct demand_watch *w, const struct history *h, uint64_t now_s,
+                           struct figure *ret, struct arena *mem)
+{
+    const struct bytes wanted = bytes_str("service/*/demand");
+    struct history_series of;
+    uint32_t n = 0;
+    for (uint32_t at = 0; history_next(h, &at, &of);) {
+        struct demand_series *s = figure_fits(wanted, of.name) ? find(w, of.name) : NULL;
+        if (s == NULL)
+            continue;
+        catch_up(s, h, of.column, now_s);
+        s->seen = s->known->step + 5 > now_s / MINUTE_S;
+        if (s->seen && s->known->values >= DEMAND_WATCH_LEAST)
+            ret[n++] = figure_of(s, mem);
+    }
+    drop_gone(w);
+    return n;
+}

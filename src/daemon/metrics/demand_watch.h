@@ -1,0 +1,28 @@
+#ifndef KITH_SHELL_DEMAND_WATCH_H
+#define KITH_SHELL_DEMAND_WATCH_H
+/*
+ * What services that are scaled (control/scaling/scaling.h) will have to do until new instances could serve: the most
+ * that is expected within DEMAND_WATCH_AHEAD minutes, which 9 of 10 times is enough. Learnt from the history when a
+ * series service/NAME/demand first shows, and then minute by minute. Of less than DEMAND_WATCH_LEAST minutes nothing is
+ * said: a single step in them would be expected again for long.
+ */
+#include "base/arena.h"
+#include "metrics/store/history.h"
+#include "wire/wire_figure.h"
+
+#define DEMAND_WATCH_MAX   64u
+#define DEMAND_WATCH_AHEAD 2u
+#define DEMAND_WATCH_LEAST 60u
+
+struct demand_watch { /* a zeroed one watches nothing */
+    struct demand_series *items;
+    uint32_t count;
+};
+
+void demand_watch_deinit(struct demand_watch *w);
+
+/* service/NAME/expected of each, into `ret`, which has room for all; names in mem. Returns how many. */
+uint32_t demand_watch_look(struct demand_watch *w, const struct history *h, uint64_t now_s,
+                           struct figure *ret, struct arena *mem);
+
+#endif

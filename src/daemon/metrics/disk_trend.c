@@ -1,0 +1,54 @@
+#include "daemon/metrics/disk_trend.h"
+#include "metrics/store/window.h"
+
+#define VALUES_MAX (DISK_TREND_SPAN_S / DISK_TREND_STEP_S + 2)
+
+static bool find(const struct history *h, uint32_t *ret_column)
+{
+    struct history_series s;
+    for (uint32_t at = 0; history_next(h, &at, &s);) {
+        if (!bytes_equal_str(s.name, "host/disk_free"))
+            continue;
+        *ret_column = s.column;
+        return true;
+    }
+    return false;
+}
+
+/* Seconds until the line is at 0, from its value in the last step. */
+static uint64_t full_in_s(const uint64_t *values, uint32_t steps, double step_s)
+{
+    double n = 0, x = 0, y = 0, xx = 0, xy = 0, last = 0;
+    for (uint32_t i = 0; i < steps; i++) {
+        if (values[i] == FIGURE_NONE)
+            continue;
+        last = (double)values[i];
+        n += 1;
+        x += i;
+        y += last;
+        xx += (double)i * i;
+        xy += i * last;
+    }
+    if (n < DISK_TREND_LEAST)
+        return FIGURE_NONE;
+    double slope = (n * xy - x * y) / (n * xx - x * x) / step_s; /* bytes a second */
+    double left_s = slope < 0 ? last / -slope : (double)DISK_TREND_MAX_S;
+    return left_s < (double)DISK_TREND_MAX_S ? (uint64_t)left_s : DISK_TREND_MAX_S;
+}
+
+uint64_t disk_trend_full_in(struct disk_trend *t, const struct history *h, uint64_t now_s)
+{
+    uint64_t values[VALUES_MAX], left_s = FIGURE_NONE;
+    uint32_t column;
+    if (t->at_s != 0 && now_s >= t->at_s && now_s - t->at_s < DISK_TREND_EVERY_S)
+        return t->full_in;
+    if (now_s > DISK_TREND_SPAN_S && find(h, &column)) {
+        struct window w =
+            window_fit(h, now_s - DISK_TREND_SPAN_S, now_s, DISK_TREND_STEP_S, VALUES_MAX, now_s);
+        window_read(h, &w, &column, 1, values);
+        left_s = full_in_s(values, w.steps, w.step_s);
+    }
+    t->at_s = now_s;
+    t->full_in = left_s == FIGURE_NONE ? FIGURE_NONE : left_s * 1000000;
+    return t->full_in;
+}

@@ -1,0 +1,22 @@
+#ifndef KITH_SHELL_DISK_TREND_H
+#define KITH_SHELL_DISK_TREND_H
+/*
+ * When the disk is full if it goes on like this: a straight line through what was free in the last day (least squares),
+ * from what is free now. Looked at every DISK_TREND_EVERY_S.
+ */
+#include "metrics/store/history.h"
+
+#define DISK_TREND_EVERY_S 300u
+#define DISK_TREND_SPAN_S  (24u * 3600)
+#define DISK_TREND_LEAST   6u                   /* values; fewer show no trend */
+#define DISK_TREND_STEP_S  1200u                /* between them */
+#define DISK_TREND_MAX_S   (366ull * 24 * 3600) /* it does not get full, or later than that */
+
+struct disk_trend { /* zeroed: it was not looked at yet */
+    uint64_t at_s, full_in;
+};
+
+/* In thousandths of a millisecond; FIGURE_NONE: too little is known. */
+uint64_t disk_trend_full_in(struct disk_trend *t, const struct history *h, uint64_t now_s);
+
+#endif

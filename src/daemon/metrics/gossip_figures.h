@@ -1,0 +1,17 @@
+#ifndef KITH_SHELL_GOSSIP_FIGURES_H
+#define KITH_SHELL_GOSSIP_FIGURES_H
+/* Adds to what the machine tells the history the bytes that its sockets took and gave: only the peer's thread knows
+ * them. */
+#include "daemon/net/transport.h"
+#include "wire/effect.h"
+
+struct gossip_figures { /* zeroed: the first time gives no rates */
+    uint64_t in, out;
+    kith_time at_us;
+};
+
+/* `e` is EFFECT_FIGURES; the list that it then has lies in mem. */
+struct effect gossip_figures_add(struct gossip_figures *g, const struct effect *e,
+                                 const struct transport *t, kith_time now_us, struct arena *mem);
+
+#endif

@@ -1,0 +1,23 @@
+#ifndef KITH_SHELL_HOST_FIGURES_H
+#define KITH_SHELL_HOST_FIGURES_H
+/*
+ * What is measured of this host and of this daemon for the history: series host/... and kith/cpu, kith/memory of
+ * docs/history.md. Out of /proc; what a kernel does not tell is left out.
+ */
+#include "base/time.h"
+#include "daemon/shell_host.h"
+#include "metrics/store/history.h"
+
+#define HOST_FIGURES_MAX 16
+
+struct host_figures { /* zeroed but for `data`: the first time gives no rates */
+    const char *data; /* a folder on the file system that counts */
+    struct host_sampler sampler;
+    kith_time at_us; /* monotonic, of the last time */
+    uint64_t stalled_us[3], net_in, net_out, own_cpu_us;
+};
+
+/* Up to HOST_FIGURES_MAX points; returns how many. */
+size_t host_figures_take(struct host_figures *h, kith_time now_us, struct history_point *ret);
+
+#endif

@@ -1,0 +1,119 @@
+#include "daemon/metrics/needs.h"
+
+#include "base/mem.h"
+#include "metrics/store/figure.h"
+#include "metrics/store/window.h"
+
+#define HOUR_S 3600u
+#define WEEK_S (7 * 24 * HOUR_S)
+#define FINE_S 300u
+#define STEPS  4096u
+
+/* What stands behind the last slash. */
+static struct bytes figure_of(struct bytes series)
+{
+    size_t at = series.len;
+
+    while (at > 0 && series.data[at - 1] != '/')
+        at--;
+    return bytes_of(series.data + at, series.len - at);
+}
+
+/* Of the time before now, on the heap; those that are not over are left out. */
+static uint64_t *values_of(const struct history *h, const struct history_series *of,
+                           uint64_t since_s, uint32_t step_s, uint64_t now_s, uint32_t *ret_n)
+{
+    uint64_t to_s = now_s / step_s * step_s;
+    struct window w =
+        window_fit(h, to_s > since_s ? to_s - since_s : 0, to_s, step_s, STEPS, now_s);
+    uint64_t *ret = mem_alloc((w.steps + 1) * sizeof(*ret));
+
+    window_read(h, &w, &of->column, 1, ret);
+    *ret_n = w.steps;
+    return ret;
+}
+
+uint64_t needs_read(const struct history *h, const struct history_series *of, uint64_t now_s)
+{
+    bool cpu = bytes_equal_str(figure_of(of->name), "cpu");
+    uint32_t n;
+
+    if (!bytes_starts(of->name, bytes_str("instance/")) ||
+        (!cpu && !bytes_equal_str(figure_of(of->name), "memory")))
+        return FIGURE_NONE;
+    uint64_t *used = values_of(h, of, WEEK_S, FINE_S, now_s, &n);
+    uint64_t ret = cpu ? capacity_processors(used, n) : capacity_memory(used, n);
+
+    mem_free(used);
+    return ret;
+}
+
+enum capacity_kind needs_course(const struct history *h, const struct history_series *of,
+                                uint64_t now_s)
+{
+    uint32_t n;
+    uint64_t *hours = values_of(h, of, 3 * WEEK_S, HOUR_S, now_s, &n);
+    enum capacity_kind ret = capacity_kind(hours, n);
+
+    mem_free(hours);
+    return ret;
+}
+
+/* ---- by the hour ---- */
+
+void needs_watch_deinit(struct needs_watch *w)
+{
+    arena_deinit(&w->mem);
+    *w = (struct needs_watch){0};
+}
+
+static bool is_wanted(const struct bytes *patterns, uint32_t n, struct bytes series)
+{
+    uint32_t i = 0;
+
+    while (i < n && !figure_fits(patterns[i], series))
+        i++;
+    return i < n;
+}
+
+static void look(struct needs_watch *w, const struct history *h, const struct bytes *patterns,
+                 uint64_t now_s)
+{
+    struct history_series of;
+
+    w->items = arena_array(&w->mem, NEEDS_MAX, sizeof(*w->items));
+    for (uint32_t at = 0; w->count < NEEDS_MAX && history_next(h, &at, &of);) {
+        uint64_t value =
+            is_wanted(patterns, w->patterns_n, of.name) ? needs_read(h, &of, now_s) : FIGURE_NONE;
+        struct bytes figure = figure_of(of.name);
+
+        if (value == FIGURE_NONE)
+            continue;
+        w->items[w->count++] = (struct figure){
+            .series = bytes_str(arena_printf(&w->mem, "%.*s" FIGURE_NEEDS BYTES_FMT,
+                                             (int)(of.name.len - figure.len),
+                                             (const char *)of.name.data, BYTES_ARG(figure))),
+            .value = value,
+            .unit = (enum figure_unit)of.unit};
+    }
+}
+
+uint32_t needs_watch_look(struct needs_watch *w, const struct history *h,
+                          const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
+                          struct figure *ret, struct arena *mem)
+{
+    if (!patterns_n && !w->patterns_n)
+        return 0;
+    if (w->hour != now_s / HOUR_S || w->patterns_n != patterns_n) {
+        needs_watch_deinit(w);
+        w->hour = now_s / HOUR_S;
+        w->patterns_n = patterns_n;
+        if (patterns_n)
+            look(w, h, patterns, now_s);
+    }
+    for (uint32_t i = 0; i < w->count; i++) {
+        ret[i] = w->items[i];
+        ret[i].series = arena_bytes(mem, ret[i].series);
+    }
+    return w->count;
+}

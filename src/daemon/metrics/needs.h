@@ -1,0 +1,38 @@
+#ifndef KITH_SHELL_NEEDS_H
+#define KITH_SHELL_NEEDS_H
+/*
+ * What instances need, by what they used (metrics/forecast/capacity.h): of a series instance/SERVICE/SLOT/cpu by the last 7
+ * days, and likewise of .../memory.
+ *
+ * Of services that may be given more or less by themselves (`scale: {cpu: ..., memory: ...}`) it is looked at once an
+ * hour, and told as instance/SERVICE/SLOT/needs_cpu and needs_memory.
+ */
+#include "base/arena.h"
+#include "metrics/forecast/capacity.h"
+#include "metrics/store/history.h"
+#include "wire/wire_figure.h"
+
+#define NEEDS_MAX 256u /* series that are looked at by the hour */
+
+/* FIGURE_NONE: it is no such series, or less than a day is known. Else in its own unit. */
+uint64_t needs_read(const struct history *h, const struct history_series *of, uint64_t now_s);
+/* What its course was like in the last three weeks. */
+enum capacity_kind needs_course(const struct history *h, const struct history_series *of,
+                                uint64_t now_s);
+
+struct needs_watch { /* a zeroed one watches nothing */
+    struct arena mem;
+    struct figure *items;
+    uint32_t count, patterns_n;
+    uint64_t hour; /* in which they were looked at */
+};
+
+void needs_watch_deinit(struct needs_watch *w);
+
+/* A figure for each series that fits one of the patterns and of which enough is known, into `ret`, which has room for
+ * NEEDS_MAX; names are in mem. Returns how many. */
+uint32_t needs_watch_look(struct needs_watch *w, const struct history *h,
+                          const struct bytes *patterns, uint32_t patterns_n, uint64_t now_s,
+                          struct figure *ret, struct arena *mem);
+
+#endif

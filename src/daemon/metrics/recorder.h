@@ -1,0 +1,29 @@
+#ifndef KITH_SHELL_RECORDER_H
+#define KITH_SHELL_RECORDER_H
+/*
+ * The history of this host: an actor that adds to it what is measured, every RECORDER_STEP_S by the wall clock, and
+ * reads it for who asks.
+ *
+ * Takes jobs (actor_message.h): EFFECT_FIGURES, EFFECT_READ_HISTORY. Sends reports: EVENT_MEASURE when a step is over, which the
+ * first of these answers, and EVENT_HISTORY_READ. What was measured here goes along with the next EVENT_MEASURE, for
+ * alerts.
+ */
+#include "base/ulid.h"
+#include "daemon/metrics/history_file.h"
+#include <czmq.h>
+
+#define RECORDER_STEP_S 10
+
+struct recorder_config { /* used until the actor has ended */
+    struct history_file *file;
+    const char *data; /* folder, whose file system is measured */
+    struct ulid node;
+    const char *name;
+    uint64_t (*lookups)(void *arg); /* answered since the start, by any thread's own count */
+    void *arg;
+    int64_t (*certificate_ends_s)(void); /* wall clock; 0: there is none */
+};
+
+zactor_t *recorder_new(const struct recorder_config *config);
+
+#endif

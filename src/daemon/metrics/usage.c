@@ -1,0 +1,200 @@
+#include "daemon/metrics/usage.h"
+#include "base/mem.h"
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define NOBODY  UINT32_MAX /* it belongs to no instance */
+#define UNKNOWN (UINT32_MAX - 1)
+#define DEPTH_MAX                                                                                  \
+    64 /* of processes below each other; more is taken for a circle of numbers that were used again */
+
+struct seen { /* a process */
+    pid_t pid, parent;
+    uint32_t owner; /* index of an instance, NOBODY, or UNKNOWN while it is looked for */
+    uint64_t ticks, ended_ticks; /* of itself, and of its children that ended */
+    uint64_t memory_bytes;
+};
+
+struct root { /* an instance's kith-run */
+    pid_t pid;
+    uint64_t ticks; /* of all below it, at the last look */
+};
+
+struct usage {
+    struct seen *seen; /* in order of pid */
+    size_t seen_n;
+    struct root *roots;
+    size_t roots_n;
+    bool looked;
+    uint64_t tick_us, page_bytes;
+};
+
+struct usage *usage_new(void)
+{
+    struct usage *u = mem_alloc(sizeof *u);
+    u->tick_us = 1000000 / (uint64_t)sysconf(_SC_CLK_TCK);
+    u->page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
+    return u;
+}
+
+void usage_free(struct usage *u)
+{
+    mem_free(u->seen);
+    mem_free(u->roots);
+    mem_free(u);
+}
+
+/* ---- one process ---- */
+
+/* False: it has ended. */
+static bool read_process(const struct usage *u, pid_t pid, struct seen *ret)
+{
+    char path[32], text[1024];
+    unsigned long long own, system, ended, ended_system, pages;
+    int parent;
+    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t len = fd >= 0 ? read(fd, text, sizeof text - 1) : -1;
+    if (fd >= 0)
+        close(fd);
+    if (len <= 0)
+        return false;
+    text[len] = '\0';
+    /* The second field is the program's name in parentheses, and may hold any character. */
+    const char *rest = strrchr(text, ')');
+    if (rest == NULL ||
+        sscanf(rest + 1,
+               " %*c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu %llu %llu %*d "
+               "%*d %*d %*d %*u %*u %llu",
+               &parent, &own, &system, &ended, &ended_system, &pages) != 6)
+        return false;
+    *ret = (struct seen){.pid = pid,
+                         .parent = parent,
+                         .owner = UNKNOWN,
+                         .ticks = own + system,
+                         .ended_ticks = ended + ended_system,
+                         .memory_bytes = pages * u->page_bytes};
+    return true;
+}
+
+static int by_pid(const void *a, const void *b)
+{
+    const struct seen *x = a, *y = b;
+    return x->pid < y->pid ? -1 : x->pid > y->pid;
+}
+
+static struct seen *find(struct seen *list, size_t n, pid_t pid)
+{
+    struct seen wanted = {.pid = pid};
+    return n > 0 ? bsearch(&wanted, list, n, sizeof *list, by_pid) : NULL;
+}
+
+/* ---- all of them ---- */
+
+/* Whether an instance is here that was not: then what belonged to nobody may be of it. */
+static bool take_roots(struct usage *u, const struct figure_process *processes, size_t n)
+{
+    struct root *roots = mem_alloc((n + 1) * sizeof *roots);
+    bool news = false;
+    for (size_t i = 0; i < n; i++) {
+        struct seen first;
+        if (processes[i].pid == 0 || !read_process(u, (pid_t)processes[i].pid, &first))
+            continue;
+        roots[i].pid = first.parent;
+        size_t k = 0;
+        while (k < u->roots_n && u->roots[k].pid != first.parent)
+            k++;
+        news = news || k == u->roots_n;
+        roots[i].ticks = k < u->roots_n ? u->roots[k].ticks : 0;
+    }
+    mem_free(u->roots);
+    u->roots = roots;
+    u->roots_n = n;
+    return news;
+}
+
+static void look_at_all(struct usage *u, bool anew)
+{
+    struct seen *list = NULL;
+    size_t n = 0, room = 0;
+    DIR *dir = opendir("/proc");
+    for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+        pid_t pid = (pid_t)atoi(e->d_name);
+        if (pid <= 0)
+            continue;
+        if (n == room) {
+            room = room * 2 + 256;
+            list = mem_grow(list, room, sizeof *list);
+        }
+        const struct seen *before = anew ? NULL : find(u->seen, u->seen_n, pid);
+        if (before != NULL && before->owner == NOBODY)
+            list[n++] = *before;
+        else
+            n += read_process(u, pid, &list[n]);
+    }
+    if (dir != NULL)
+        closedir(dir);
+    if (n > 0)
+        qsort(list, n, sizeof *list, by_pid);
+    mem_free(u->seen);
+    u->seen = list;
+    u->seen_n = n;
+}
+
+static uint32_t owner_of(const struct usage *u, struct seen *s)
+{
+    for (int depth = 0; s != NULL && depth < DEPTH_MAX; depth++) {
+        for (uint32_t i = 0; i < u->roots_n; i++)
+            if (u->roots[i].pid != 0 && u->roots[i].pid == s->pid)
+                return i;
+        if (s->owner != UNKNOWN)
+            return s->owner;
+        s = find(u->seen, u->seen_n, s->parent);
+    }
+    return NOBODY;
+}
+
+/* kith-run's own part is Kith's; what its children used until they ended is theirs. */
+static void add_up(struct usage *u, struct usage_sum *ret, uint64_t *ticks)
+{
+    for (size_t i = 0; i < u->seen_n; i++) {
+        struct seen *s = &u->seen[i];
+        if (s->owner == UNKNOWN)
+            s->owner = owner_of(u, s);
+        if (s->owner == NOBODY)
+            continue;
+        bool is_root = u->roots[s->owner].pid == s->pid;
+        ticks[s->owner] += s->ended_ticks + (is_root ? 0 : s->ticks);
+        ret[s->owner].memory_bytes += is_root ? 0 : s->memory_bytes;
+    }
+}
+
+void usage_look(struct usage *u, const struct figure_process *processes, size_t n,
+                struct usage_sum *ret)
+{
+    if (n == 0) {
+        u->roots_n = 0;
+        u->looked = true;
+        return;
+    }
+    memset(ret, 0, n * sizeof *ret);
+    uint64_t *ticks = mem_alloc(n * sizeof *ticks);
+    bool news = take_roots(u, processes, n);
+    for (size_t i = 0; i < u->seen_n; i++) /* indexes are of the last look's list */
+        if (u->seen[i].owner != NOBODY)
+            u->seen[i].owner = UNKNOWN;
+    look_at_all(u, news);
+    add_up(u, ret, ticks);
+    for (size_t i = 0; i < n; i++) {
+        struct root *r = &u->roots[i];
+        ret[i].cpu_known = r->pid != 0 && u->looked;
+        ret[i].cpu_us = ticks[i] > r->ticks ? (ticks[i] - r->ticks) * u->tick_us : 0;
+        r->ticks = ticks[i];
+    }
+    u->looked = true;
+    mem_free(ticks);
+}

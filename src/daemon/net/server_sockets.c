@@ -1,0 +1,175 @@
+#include "daemon/net/server_sockets.h"
+#include "base/mem.h"
+#include "daemon/net/accepted.h"
+#include "daemon/net/zap.h"
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define EVENTS                                                                                     \
+    (ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |                 \
+     ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |                  \
+     ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
+#define DESCRIPTORS_MAX (1u << 20)
+
+/* Someone at the other end of an accepted connection. */
+struct socket_visitor {
+    char address[ACCEPTED_TEXT]; /* empty: not known, as on the ipc socket */
+    uint64_t handshakes;         /* of the socket when the connection was accepted */
+};
+
+static const char unknown[] = "an unknown address";
+static const char silent[] = "sent something that is not ZeroMQ, or nothing";
+
+void server_sockets_close(struct server_sockets *d, enum socket_role which)
+{
+    struct server_socket *s = &d->by_role[which];
+    pollset_remove(&s->item);
+    pollset_remove(&s->monitor_item);
+    if (s->socket != NULL)
+        zmq_socket_monitor(s->socket, /* endpoint= */ NULL, 0);
+    sockets_close(&s->monitor);
+    sockets_close(&s->socket);
+    s->budget = 0;
+}
+
+void server_sockets_init(struct server_sockets *d, void *ctx, struct pollset *set)
+{
+    *d = (struct server_sockets){.ctx = ctx, .set = set};
+}
+
+void server_sockets_deinit(struct server_sockets *d)
+{
+    for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++)
+        server_sockets_close(d, (enum socket_role)i);
+    mem_free(d->visitors);
+    d->visitors = NULL;
+    d->visitors_n = 0;
+}
+
+void server_sockets_endpoint(char *out, size_t size, const char *way, enum socket_role which)
+{
+    static const char *const names[] = {[SOCKET_PROBE] = ".probe",
+                                        [SOCKET_SUB] = ".pub",
+                                        [SOCKET_BULK] = ".bulk",
+                                        [SOCKET_LOCAL] = "",
+                                        [SOCKET_GATEWAY] = ".gate"};
+    static const unsigned above[] = {[SOCKET_PROBE] = 0,
+                                     [SOCKET_SUB] = SERVER_SOCKETS_PORT_PUB,
+                                     [SOCKET_BULK] = SERVER_SOCKETS_PORT_BULK,
+                                     [SOCKET_LOCAL] = 0,
+                                     [SOCKET_GATEWAY] = SERVER_SOCKETS_PORT_GATE};
+    const char *port = strrchr(way, ':');
+    if (strncmp(way, "ipc://", 6) == 0 || strncmp(way, "inproc://", 9) == 0)
+        snprintf(out, size, "%s%s", way, names[which]);
+    else
+        snprintf(out, size, "%.*s:%lu", (int)(port - way), way,
+                 strtoul(port + 1, NULL, 10) + above[which]);
+}
+
+static void *make_socket(struct server_sockets *d, enum socket_role which, const struct curve *keys)
+{
+    if (which == SOCKET_LOCAL)
+        return sockets_server(d->ctx, ZMQ_ROUTER, keys, /* domain= */ NULL);
+    if (which == SOCKET_SUB)
+        return sockets_server(d->ctx, ZMQ_PUB, keys, ZAP_PUB);
+    void *socket = sockets_server(d->ctx, ZMQ_ROUTER, keys, ZAP_ROUTER);
+    if (which == SOCKET_PROBE || which == SOCKET_GATEWAY) {
+        int64_t max = which == SOCKET_PROBE ? SOCKETS_MAX_PROBE_BYTES : SOCKETS_MAX_GATEWAY_BYTES;
+        zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &max, sizeof max);
+    }
+    return socket;
+}
+
+static int bind_way(struct server_socket *s, enum socket_role which, const char *way)
+{
+    server_sockets_endpoint(s->uri, sizeof s->uri, way, which);
+    sockets_set(s->socket, ZMQ_IPV6, strchr(way, '[') != NULL);
+    /* The file of an ipc socket is the daemon owner's alone by the umask that kithd has from its start. */
+    return zmq_bind(s->socket, s->uri) < 0;
+}
+
+int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *ways,
+                        size_t ways_n, const struct curve *keys)
+{
+    struct server_socket *s = &d->by_role[which];
+    server_sockets_close(d, which);
+    s->socket = make_socket(d, which, keys);
+    s->websocket = false;
+    for (size_t i = 0; i < ways_n; i++) {
+        s->websocket = s->websocket || strncmp(ways[i], "ws://", 5) == 0;
+        if (bind_way(s, which, ways[i]) == 0)
+            continue;
+        int why = errno;
+        server_sockets_close(d, which);
+        errno = why;
+        return 1;
+    }
+    s->monitor = sockets_monitor(d->ctx, s->socket, EVENTS);
+    if (which != SOCKET_SUB) /* a PUB takes nothing in */
+        pollset_add(d->set, &s->item, s->socket, /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add(d->set, &s->monitor_item, s->monitor, /* tell= */ NULL, /* arg= */ NULL);
+    return 0;
+}
+
+static struct socket_visitor *visitor(struct server_sockets *d, uint32_t fd)
+{
+    if (fd >= DESCRIPTORS_MAX)
+        return NULL;
+    if (fd >= d->visitors_n) {
+        size_t count = (size_t)fd + 64;
+        d->visitors = mem_grow(d->visitors, count, sizeof *d->visitors);
+        memset(d->visitors + d->visitors_n, 0, (count - d->visitors_n) * sizeof *d->visitors);
+        d->visitors_n = count;
+    }
+    return &d->visitors[fd];
+}
+
+static void greet(struct server_sockets *d, const struct server_socket *s, uint32_t fd)
+{
+    struct socket_visitor *v = visitor(d, fd);
+    if (s->websocket)
+        sockets_keep_alive((int)fd);
+    if (v == NULL)
+        return;
+    *v = (struct socket_visitor){.handshakes = s->handshakes};
+    if (!accepted_take((int)fd, v->address))
+        v->address[0] = '\0';
+}
+
+/* A connection ended: what was wrong with it, or NULL. Failures carry no descriptor, but libzmq's I/O
+ * thread tells the end of the same connection right after. What is no ZeroMQ at all is not told as a
+ * failure, but shows: no handshake succeeded at this socket since it was accepted. */
+static const char *what_was_wrong(struct server_sockets *d, const struct server_socket *s,
+                                  const struct socket_visitor *v)
+{
+    const char *why = d->failure;
+    d->failure = NULL;
+    if (why == NULL && v != NULL && v->handshakes == s->handshakes)
+        why = silent;
+    return why;
+}
+
+bool server_sockets_watch(struct server_sockets *d, enum socket_role which,
+                          const char **ret_address, const char **ret_why)
+{
+    struct server_socket *s = &d->by_role[which];
+    struct sockets_event e;
+    while (s->monitor != NULL && sockets_monitor_read(s->monitor, &e)) {
+        if (e.event == ZMQ_EVENT_ACCEPTED) {
+            greet(d, s, e.value);
+        } else if (e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+            s->handshakes++;
+        } else if (e.event != ZMQ_EVENT_DISCONNECTED) {
+            d->failure = sockets_failure(&e);
+        } else {
+            struct socket_visitor *v = visitor(d, e.value);
+            *ret_why = what_was_wrong(d, s, v);
+            *ret_address = v != NULL && v->address[0] != '\0' ? v->address : unknown;
+            if (*ret_why != NULL)
+                return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,498 @@
+#include "daemon/net/transport.h"
+#include "base/mem.h"
+#include "daemon/log_throttle.h"
+#include "daemon/net/handshake.h"
+#include "daemon/net/routes.h"
+#include "daemon/net/traffic.h"
+#include "daemon/net/zap.h"
+#include "daemon/transfer/bypass.h"
+#include "os/clock.h"
+#include "os/listen.h"
+#include "os/log.h"
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TICK_US     (1 * KITH_SEC)  /* idle connections and old routes are looked for, */
+#define TICK_LATE   (1 * KITH_SEC)  /* so much later if nothing else wakes the thread */
+#define REBIND_US   (50 * KITH_MS)  /* a closed socket's port is free soon after */
+#define GATEWAY_US  (5 * KITH_SEC)  /* what has its port may end */
+#define REVOKE_US   (500 * KITH_MS) /* what was just published, the revocation too, gets out */
+#define QUIET_US    (3 * KITH_SEC)  /* with a new ring key: others get theirs a moment later */
+#define EXIT_LINGER 200             /* ms that libzmq may use for what was handed to it last */
+
+struct transport {
+    void *ctx;
+    const char *ways[TRANSPORT_WAYS_MAX]; /* owned */
+    size_t ways_n;
+    char *ipc;
+    struct curve keys;
+    struct key32 gateway; /* secret key of the socket for other clusters; zero: there is none */
+    bool gateway_said;    /* that it cannot be bound */
+    struct server_sockets sockets;
+    struct zap *zap;
+    struct pollset set;
+    struct pollset_item zap_item;
+    struct traffic traffic;
+    struct links *links;
+    struct routes *routes;
+    struct hourly *hourly;
+    struct bypass bypass;
+    kith_time tick_us, rebind_us, quiet_us;
+    unsigned rebinds; /* bits of sockets that rebind_us is for */
+    uint64_t dropped_replies, refused;
+};
+
+/* ---- life ---- */
+
+static void on_refused(void *arg, const char *address, const char *why)
+{
+    struct transport *t = arg;
+    uint64_t before;
+    kith_time now_us = clock_now_us();
+    t->refused++;
+    if (now_us < t->quiet_us || !hourly_say(t->hourly, address, why, now_us, &before))
+        return;
+    if (before == 0)
+        log_line(LOG_WARN_, "no connection with %s: %s", address, why);
+    else
+        log_line(LOG_WARN_, "no connection with %s: %s (%llu more times since last said)", address,
+                 why, (unsigned long long)before);
+}
+
+static void on_zap_closing(void *arg)
+{
+    struct transport *t = arg;
+    pollset_remove(&t->zap_item);
+}
+
+static struct links *make_links(struct transport *t, const struct transport_config *c)
+{
+    return links_new(&(struct links_config){
+        .ctx = t->ctx,
+        .set = &t->set,
+        .node = c->node,
+        .nonce = c->nonce,
+        .keys = &t->keys,
+        .traffic = &t->traffic,
+        .refused = on_refused,
+        .arg = t,
+    });
+}
+
+struct transport *transport_new(const struct transport_config *c)
+{
+    struct transport *t = mem_alloc(sizeof *t);
+    handshake_memory_init();
+    t->ctx = zmq_ctx_new();
+    assert(t->ctx != NULL);
+    zmq_ctx_set(t->ctx, ZMQ_MAX_SOCKETS, TRANSPORT_SOCKETS_MAX);
+    assert(c->ways_n <= TRANSPORT_WAYS_MAX);
+    for (; t->ways_n < c->ways_n; t->ways_n++)
+        t->ways[t->ways_n] = mem_str(c->ways[t->ways_n]);
+    t->ipc = c->ipc != NULL ? mem_str(c->ipc) : NULL;
+    t->keys = c->keys;
+    pollset_init(&t->set);
+    server_sockets_init(&t->sockets, t->ctx, &t->set);
+    t->zap = zap_new(t->ctx, on_refused, on_zap_closing, t);
+    pollset_add(&t->set, &t->zap_item, zap_socket(t->zap), /* tell= */ NULL, /* arg= */ NULL);
+    traffic_init(&t->traffic);
+    t->links = make_links(t, c);
+    t->routes = routes_new();
+    t->hourly = hourly_new();
+    t->rebind_us = KITH_NEVER;
+    return t;
+}
+
+void transport_free(struct transport *t)
+{
+    if (t == NULL)
+        return;
+    bypass_close(&t->bypass);
+    links_free(t->links);
+    traffic_deinit(&t->traffic);
+    server_sockets_deinit(&t->sockets);
+    pollset_remove(&t->zap_item);
+    zap_free(t->zap);
+    pollset_deinit(&t->set);
+    zmq_ctx_term(t->ctx);
+    routes_free(t->routes);
+    hourly_free(t->hourly);
+    for (size_t i = 0; i < t->ways_n; i++)
+        mem_free((void *)(uintptr_t)t->ways[i]);
+    mem_free(t->ipc);
+    mem_free(t);
+}
+
+/* ---- sockets ---- */
+
+static int bind_socket(struct transport *t, enum socket_role which, const char *const *ways,
+                       size_t ways_n)
+{
+    if (server_sockets_bind(&t->sockets, which, ways, ways_n, &t->keys) == 0)
+        return 0;
+    log_line(LOG_ERROR_, "cannot bind %s: %s", t->sockets.by_role[which].uri, zmq_strerror(errno));
+    return 1;
+}
+
+static const enum socket_role outer_sockets[] = {SOCKET_PROBE, SOCKET_BULK, SOCKET_SUB};
+
+static int bind_all(struct transport *t)
+{
+    for (size_t i = 0; i < sizeof outer_sockets / sizeof *outer_sockets; i++)
+        if (bind_socket(t, outer_sockets[i], t->ways, t->ways_n) != 0)
+            return 1;
+    return 0;
+}
+
+static void rebind_at(struct transport *t, unsigned sockets, kith_time at_us)
+{
+    t->rebinds |= sockets;
+    t->rebind_us = kith_time_min(t->rebind_us, at_us);
+}
+
+/* A cluster goes on without its bridges: that it cannot be bound is said, and tried again. */
+static void bind_gateway(struct transport *t, kith_time now_us)
+{
+    const char *ways[TRANSPORT_WAYS_MAX];
+    size_t n = 0;
+    struct curve keys = t->keys;
+    keys.ring_secret = t->gateway;
+    for (size_t i = 0; i < t->ways_n; i++)
+        if (strncmp(t->ways[i], "tcp://", 6) == 0)
+            ways[n++] = t->ways[i];
+    if (n == 0 || server_sockets_bind(&t->sockets, SOCKET_GATEWAY, ways, n, &keys) == 0) {
+        t->gateway_said = false;
+        return;
+    }
+    if (!t->gateway_said)
+        log_line(LOG_WARN_, "no bridge can come in: cannot bind %s: %s",
+                 t->sockets.by_role[SOCKET_GATEWAY].uri, zmq_strerror(errno));
+    t->gateway_said = true;
+    rebind_at(t, 1u << SOCKET_GATEWAY, now_us + GATEWAY_US);
+}
+
+/* With this secret key, by TCP; zero: it is closed. */
+static void set_gateway(struct transport *t, const struct key32 *secret, kith_time now_us)
+{
+    if (key32_compare(&t->gateway, secret) == 0)
+        return;
+    t->gateway = *secret;
+    if (key32_is_zero(secret))
+        server_sockets_close(&t->sockets, SOCKET_GATEWAY);
+    else
+        bind_gateway(t, now_us);
+}
+
+/* Sockets are closed by another thread: a port may be taken for a moment. */
+static void rebind(struct transport *t, kith_time now_us)
+{
+    unsigned due = t->rebinds;
+    t->rebinds = 0;
+    t->rebind_us = KITH_NEVER;
+    for (size_t i = 0; i < sizeof outer_sockets / sizeof *outer_sockets; i++) {
+        unsigned socket = 1u << outer_sockets[i];
+        if ((due & socket) &&
+            server_sockets_bind(&t->sockets, outer_sockets[i], t->ways, t->ways_n, &t->keys) != 0)
+            rebind_at(t, socket, now_us + REBIND_US);
+    }
+    if ((due & 1u << SOCKET_GATEWAY) && !key32_is_zero(&t->gateway))
+        bind_gateway(t, now_us);
+}
+
+/* Sockets for others are bound when the ring's keys are known, that is when this peer has joined. Whoever could not
+ * take its ports then would leave a member behind that nobody reaches. */
+static int try_ports(const struct transport *t)
+{
+    struct buf why = {0};
+    char uri[300];
+    int r = 0;
+    for (size_t i = 0; i < t->ways_n && r == 0; i++) {
+        for (size_t k = 0; k < sizeof outer_sockets / sizeof *outer_sockets && r == 0; k++) {
+            const char *way = t->ways[i];
+            if (strncmp(way, "tcp://", 6) != 0 && strncmp(way, "ws://", 5) != 0)
+                continue;
+            server_sockets_endpoint(uri, sizeof uri, way, outer_sockets[k]);
+            int fd = listen_open(strstr(uri, "://") + 3, SOCK_STREAM, &why);
+            r = fd < 0;
+            if (fd >= 0)
+                close(fd);
+        }
+    }
+    if (r != 0)
+        log_line(LOG_ERROR_, "%s", buf_cstr(&why));
+    buf_deinit(&why);
+    return r;
+}
+
+int transport_start(struct transport *t)
+{
+    if (t->ipc != NULL) {
+        char uri[300];
+        snprintf(uri, sizeof uri, "ipc://%s", t->ipc);
+        if (bind_socket(t, SOCKET_LOCAL, (const char *[]){uri, TRANSPORT_INSIDE}, 2) != 0)
+            return 1;
+    }
+    return t->keys.insecure ? bind_all(t) : try_ports(t);
+}
+
+void *transport_context(const struct transport *t)
+{
+    return t->ctx;
+}
+
+const struct curve *transport_keys(const struct transport *t)
+{
+    return &t->keys;
+}
+
+int transport_ring(struct transport *t, const struct effect_ring *ring)
+{
+    if (t->keys.insecure)
+        return 0;
+    if (key32_compare(&t->keys.ring_public, &ring->ring_public) != 0)
+        links_redial(t->links);
+    bool first = t->sockets.by_role[SOCKET_PROBE].socket == NULL && t->rebinds == 0;
+    bool other = key32_compare(&t->keys.ring_secret, &ring->ring_secret) != 0;
+    t->keys.ring_public = ring->ring_public;
+    t->keys.ring_secret = ring->ring_secret;
+    if (key32_is_zero(&ring->ring_secret) || !(first || other))
+        return 0;
+    if (first)
+        return bind_all(t);
+    t->quiet_us = clock_now_us() + QUIET_US;
+    rebind_at(t, ~(1u << SOCKET_GATEWAY), clock_now_us());
+    return 0;
+}
+
+void transport_admit(struct transport *t, const struct effect_admit *a, kith_time now_us)
+{
+    pollset_touch(&t->zap_item); /* it may answer on that socket */
+    if (!zap_admit(t->zap, &a->key, a->on) || a->on || t->keys.insecure)
+        return;
+    /* libzmq cannot cut one subscriber off. The others come back within SOCKETS_RECONNECT_MS, and
+     * what they missed is repaired. */
+    if (t->sockets.by_role[SOCKET_SUB].socket != NULL)
+        rebind_at(t, 1u << SOCKET_SUB, now_us + REVOKE_US);
+}
+
+/* ---- out ---- */
+
+void transport_send(struct transport *t, const struct effect_send *send, kith_time now_us)
+{
+    links_send(t->links, send, now_us);
+}
+
+void transport_subscribe(struct transport *t, const struct effect_subscribe *e, kith_time now_us)
+{
+    links_subscribe(t->links, e, now_us);
+}
+
+static bool answer(struct transport *t, struct server_socket *s, struct bytes id,
+                   struct bytes frame)
+{
+    if (s->socket == NULL)
+        return false;
+    pollset_touch(&s->item);
+    return zmq_send(s->socket, id.data, id.len, ZMQ_DONTWAIT | ZMQ_SNDMORE) >= 0 &&
+           traffic_give(&t->traffic, s->socket, frame);
+}
+
+void transport_reply(struct transport *t, const struct effect_reply *reply)
+{
+    uint32_t socket;
+    struct bytes id;
+    if (!routes_find(t->routes, reply->route, &socket, &id) ||
+        !answer(t, &t->sockets.by_role[socket], id, reply->frame))
+        t->dropped_replies++;
+}
+
+void transport_publish(struct transport *t, struct bytes frame)
+{
+    void *pub = t->sockets.by_role[SOCKET_SUB].socket;
+    if (pub != NULL)
+        traffic_give(&t->traffic, pub, frame);
+}
+
+void transport_carry(struct transport *t, const struct effect *e, kith_time now_us)
+{
+    if (e->kind == EFFECT_SEND)
+        transport_send(t, &e->send, now_us);
+    else if (e->kind == EFFECT_REPLY)
+        transport_reply(t, &e->reply);
+    else if (e->kind == EFFECT_PUBLISH)
+        transport_publish(t, e->publish);
+    else if (e->kind == EFFECT_SUBSCRIBE)
+        transport_subscribe(t, &e->subscribe, now_us);
+    else
+        set_gateway(t, &e->gateway.ring_secret, now_us);
+}
+
+/* ---- past the machine ---- */
+
+bool transport_let_past(struct transport *t, const struct effect_stream *e)
+{
+    bypass_open(&t->bypass, t->ctx, &t->set);
+    return bypass_let(&t->bypass, e->route, &e->key);
+}
+
+static bool send_past(struct transport *t, uint64_t route, zmq_msg_t *frame)
+{
+    uint32_t socket;
+    struct bytes id;
+    if (!routes_find(t->routes, route, &socket, &id) || t->sockets.by_role[socket].socket == NULL)
+        return false;
+    struct server_socket *s = &t->sockets.by_role[socket];
+    pollset_touch(&s->item);
+    if (zmq_send(s->socket, id.data, id.len, ZMQ_DONTWAIT | ZMQ_SNDMORE) < 0)
+        return false;
+    return zmq_msg_send(frame, s->socket, ZMQ_DONTWAIT) >= 0;
+}
+
+static void turn_bypass(struct transport *t)
+{
+    zmq_msg_t frame;
+    uint64_t route;
+    zmq_msg_init(&frame);
+    for (int i = 0; i < BYPASS_BUDGET && bypass_next(&t->bypass, &route, &frame); i++)
+        if (!send_past(t, route, &frame))
+            bypass_lost(&t->bypass, route);
+    zmq_msg_close(&frame);
+}
+
+/* ---- a turn ---- */
+
+struct pollset *transport_set(struct transport *t)
+{
+    return &t->set;
+}
+
+static void turn_zap(struct transport *t, kith_time now_us)
+{
+    if (pollset_ready(&t->zap_item) != 0)
+        zap_answer(t->zap, now_us);
+    if (now_us < zap_deadline(t->zap))
+        return;
+    pollset_touch(&t->zap_item); /* it answers on that socket */
+    if (zap_time(t->zap, now_us))
+        pollset_add(&t->set, &t->zap_item, zap_socket(t->zap), /* tell= */ NULL, /* arg= */ NULL);
+}
+
+static void turn_doors(struct transport *t)
+{
+    for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++) {
+        struct server_socket *s = &t->sockets.by_role[i];
+        s->budget = pollset_ready(&s->item) & ZMQ_POLLIN ? SERVER_SOCKETS_BUDGET : 0;
+        const char *address, *why;
+        if (pollset_ready(&s->monitor_item) != 0)
+            while (server_sockets_watch(&t->sockets, (enum socket_role)i, &address, &why))
+                on_refused(t, address, why);
+    }
+}
+
+void transport_turn(struct transport *t, kith_time now_us)
+{
+    turn_zap(t, now_us);
+    turn_doors(t);
+    links_turn(t->links, now_us);
+    if (pollset_ready(&t->bypass.item) != 0)
+        turn_bypass(t);
+    if (now_us >= t->rebind_us)
+        rebind(t, now_us);
+    if (now_us >= t->tick_us) {
+        t->tick_us = now_us + TICK_US;
+        routes_expire(t->routes, now_us);
+        links_expire(t->links, now_us);
+    }
+}
+
+kith_time transport_deadline(const struct transport *t)
+{
+    kith_time at_us = kith_time_min(t->tick_us + TICK_LATE, t->rebind_us);
+    at_us = kith_time_min(at_us, zap_deadline(t->zap));
+    return kith_time_min(at_us, links_deadline(t->links));
+}
+
+/* ---- in ---- */
+
+static bool receive_socket(struct transport *t, enum socket_role which, kith_time now_us,
+                           struct event_frame *ret)
+{
+    struct server_socket *s = &t->sockets.by_role[which];
+    zmq_msg_t *msg = &t->traffic.msg;
+    while (s->budget > 0) {
+        s->budget--;
+        zmq_msg_t id;
+        zmq_msg_init(&id);
+        bool took = traffic_take(&t->traffic, &s->item, &id, &s->budget);
+        if (took) {
+            *ret = (struct event_frame){.socket = which, .frame = traffic_bytes(msg)};
+            ret->route = routes_number(t->routes, which, traffic_bytes(&id), now_us);
+            ret->key = zap_key(zmq_msg_gets(msg, "User-Id"));
+            const char *from = zmq_msg_gets(msg, "Peer-Address");
+            ret->from = bytes_str(from != NULL ? from : "local");
+            if (bypass_is_used(&t->bypass) && bypass_take(&t->bypass, ret->route, &ret->key, msg))
+                took = false;
+        }
+        zmq_msg_close(&id);
+        if (took)
+            return true;
+    }
+    return false;
+}
+
+bool transport_receive(struct transport *t, enum transport_class class, kith_time now_us,
+                       struct event_frame *ret)
+{
+    switch (class) {
+    case TRANSPORT_MEMBER:
+        return receive_socket(t, SOCKET_PROBE, now_us, ret) ||
+               links_receive(t->links, /* member= */ true, now_us, ret);
+    case TRANSPORT_TOPIC:
+        return links_receive_subs(t->links, ret);
+    case TRANSPORT_REST:
+        break;
+    }
+    return receive_socket(t, SOCKET_LOCAL, now_us, ret) ||
+           receive_socket(t, SOCKET_BULK, now_us, ret) ||
+           receive_socket(t, SOCKET_GATEWAY, now_us, ret) ||
+           links_receive(t->links, /* member= */ false, now_us, ret);
+}
+
+bool transport_link(struct transport *t, struct event_link *ret)
+{
+    return links_news(t->links, ret);
+}
+
+/* ---- end ---- */
+
+void transport_flush(struct transport *t, kith_time within_us)
+{
+    kith_time until_us = clock_now_us() + within_us;
+    while (!links_flush(t->links, clock_now_us()) && clock_now_us() < until_us)
+        zmq_poll(NULL, 0, /* ms= */ 5);
+    links_linger(t->links, EXIT_LINGER);
+    for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++)
+        if (t->sockets.by_role[i].socket != NULL)
+            sockets_set(t->sockets.by_role[i].socket, ZMQ_LINGER, EXIT_LINGER);
+}
+
+struct transport_counters transport_counters(const struct transport *t)
+{
+    return (struct transport_counters){
+        .frames_in = t->traffic.frames_in,
+        .frames_out = t->traffic.frames_out,
+        .bytes_in = t->traffic.bytes_in,
+        .bytes_out = t->traffic.bytes_out,
+        .dropped_replies = t->dropped_replies,
+        .refused = t->refused,
+        .malformed = t->traffic.malformed,
+    };
+}
+
+void transport_depths(const struct transport *t, struct links_depth ret[LINKS_LANES])
+{
+    links_depths(t->links, ret);
+}

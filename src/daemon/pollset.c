@@ -1,0 +1,234 @@
+#include "daemon/pollset.h"
+#include "os/clock.h"
+#include <assert.h>
+#include <errno.h>
+#include <sys/epoll.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Nobody sleeps longer: a clock that was read wrong once must not stop a thread for good. */
+#define WAIT_MAX_US (60 * KITH_SEC)
+/* Nobody wakes at the very moment either: what is due soon after is done in the same turn, which saves a tenth of what
+ * an idle peer costs. */
+#define WAIT_SLACK_US (KITH_MS / 2)
+/* Taken from the kernel at once; those beyond are reported in the next turn. */
+#define READY_MAX 64
+
+void pollset_init(struct pollset *p)
+{
+    p->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    assert(p->epoll_fd >= 0);
+    TAILQ_INIT(&p->restless);
+    TAILQ_INIT(&p->ready);
+    p->next = NULL;
+    p->coarse = false;
+}
+
+void pollset_deinit(struct pollset *p)
+{
+    assert(TAILQ_EMPTY(&p->restless) && TAILQ_EMPTY(&p->ready));
+    close(p->epoll_fd);
+}
+
+/* ---- items ---- */
+
+static void control(struct pollset *p, struct pollset_item *i, int operation)
+{
+    struct epoll_event event = {.data.ptr = i};
+    if (i->events & ZMQ_POLLIN)
+        event.events |= EPOLLIN;
+    if (!i->socket && i->events & ZMQ_POLLOUT)
+        event.events |= EPOLLOUT;
+    int rc = epoll_ctl(p->epoll_fd, operation, i->fd, &event);
+    assert(rc == 0);
+}
+
+static void enlist(struct pollset *p, struct pollset_item *i)
+{
+    control(p, i, EPOLL_CTL_ADD);
+}
+
+void pollset_add(struct pollset *p, struct pollset_item *i, void *socket, pollset_told *tell,
+                 void *arg)
+{
+    size_t size = sizeof i->fd;
+
+    assert(!i->set);
+    *i = (struct pollset_item){
+        .set = p, .socket = socket, .events = ZMQ_POLLIN, .tell = tell, .arg = arg};
+    int rc = zmq_getsockopt(socket, ZMQ_FD, &i->fd, &size);
+    assert(rc == 0);
+    enlist(p, i);
+    pollset_touch(i);
+}
+
+void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_told *tell,
+                    void *arg)
+{
+    assert(!i->set);
+    *i = (struct pollset_item){.set = p, .fd = fd, .events = ZMQ_POLLIN, .tell = tell, .arg = arg};
+    enlist(p, i);
+}
+
+void pollset_want(struct pollset_item *i, short events)
+{
+    short before = i->events;
+
+    if (!i->set || before == events)
+        return;
+    assert(!i->socket);
+    i->events = events;
+    control(i->set, i, !before ? EPOLL_CTL_ADD : events ? EPOLL_CTL_MOD : EPOLL_CTL_DEL);
+}
+
+static void unready(struct pollset_item *i)
+{
+    if (!i->state)
+        return;
+    if (i->set->next == i)
+        i->set->next = TAILQ_NEXT(i, by_turn);
+    TAILQ_REMOVE(&i->set->ready, i, by_turn);
+    i->state = 0;
+}
+
+void pollset_remove(struct pollset_item *i)
+{
+    if (!i->set)
+        return;
+    pollset_rest(i);
+    unready(i);
+    if (i->events)
+        epoll_ctl(i->set->epoll_fd, EPOLL_CTL_DEL, i->fd, NULL);
+    *i = (struct pollset_item){0};
+}
+
+void pollset_want_out(struct pollset_item *i, bool out)
+{
+    short events = (short)(ZMQ_POLLIN | (out ? ZMQ_POLLOUT : 0));
+
+    if (!i->set || i->events == events)
+        return;
+    i->events = events;
+    pollset_touch(i);
+}
+
+void pollset_touch(struct pollset_item *i)
+{
+    if (!i->set || !i->socket || i->restless)
+        return;
+    TAILQ_INSERT_TAIL(&i->set->restless, i, by_rest);
+    i->restless = true;
+}
+
+void pollset_rest(struct pollset_item *i)
+{
+    if (i->restless)
+        TAILQ_REMOVE(&i->set->restless, i, by_rest);
+    i->restless = false;
+}
+
+/* ---- a turn ---- */
+
+static void set_ready(struct pollset_item *i, short state)
+{
+    i->state = state;
+    TAILQ_INSERT_TAIL(&i->set->ready, i, by_turn);
+}
+
+/* Asks a socket for its state, which also takes in what its descriptor told of. */
+static void ask(struct pollset_item *i)
+{
+    int state = 0;
+    size_t size = sizeof state;
+
+    zmq_getsockopt(i->socket, ZMQ_EVENTS, &state, &size);
+    state &= i->events;
+    if (state) {
+        set_ready(i, (short)state);
+        pollset_touch(i);
+    } else {
+        pollset_rest(i);
+    }
+}
+
+static void ask_restless(struct pollset *p)
+{
+    struct pollset_item *i, *next;
+
+    TAILQ_FOREACH_SAFE(i, &p->restless, by_rest, next)
+    ask(i);
+}
+
+static kith_time wait_us(kith_time until_us)
+{
+    if (until_us == KITH_NEVER)
+        return WAIT_MAX_US;
+    kith_time left_us = until_us - clock_now_us();
+
+    return left_us <= 0 ? 0 : kith_time_min(left_us + WAIT_SLACK_US, WAIT_MAX_US);
+}
+
+/* By the microsecond, which Linux can from 5.11 on. */
+static int wait(struct pollset *p, struct epoll_event *events, kith_time for_us)
+{
+    struct timespec most = {.tv_sec = for_us / KITH_SEC, .tv_nsec = for_us % KITH_SEC * 1000};
+
+    if (!p->coarse) {
+        int count = epoll_pwait2(p->epoll_fd, events, READY_MAX, &most, /* sigmask= */ NULL);
+
+        if (count >= 0 || errno == EINTR)
+            return count;
+        p->coarse = true;
+    }
+    /* Rounded up: waking a little early would only mean waking again. */
+    return epoll_wait(p->epoll_fd, events, READY_MAX, (int)((for_us + KITH_MS - 1) / KITH_MS));
+}
+
+/* Of a descriptor. What ended or failed is told as what is waited for: the next call on it says so. */
+static short state_of(const struct pollset_item *i, uint32_t events)
+{
+    int state = events & (EPOLLHUP | EPOLLERR) ? i->events : 0;
+
+    state |= events & EPOLLIN ? ZMQ_POLLIN : 0;
+    state |= events & EPOLLOUT ? ZMQ_POLLOUT : 0;
+    return (short)state;
+}
+
+static void ask_told(struct pollset *p, kith_time for_us)
+{
+    struct epoll_event events[READY_MAX];
+    int count = wait(p, events, for_us);
+
+    for (int n = 0; n < count; n++) {
+        struct pollset_item *i = events[n].data.ptr;
+
+        if (!i->socket)
+            set_ready(i, state_of(i, events[n].events));
+        else if (!i->state)
+            ask(i);
+    }
+}
+
+/* Any of them may remove any other. */
+static void tell_all(struct pollset *p)
+{
+    struct pollset_item *i;
+
+    p->next = TAILQ_FIRST(&p->ready);
+    while ((i = p->next)) {
+        p->next = TAILQ_NEXT(i, by_turn);
+        if (i->tell)
+            i->tell(i->arg);
+    }
+}
+
+void pollset_wait(struct pollset *p, kith_time until_us)
+{
+    struct pollset_item *i;
+
+    while ((i = TAILQ_FIRST(&p->ready)))
+        unready(i);
+    ask_restless(p);
+    ask_told(p, TAILQ_EMPTY(&p->ready) ? wait_us(until_us) : 0);
+    tell_all(p);
+}

@@ -1,0 +1,258 @@
+#include "daemon/probe/checkplan.h"
+
+#include "base/mem.h"
+#include "control/endpoints/checktarget.h"
+#include "wire/text.h"
+
+#include <string.h>
+#include <strings.h>
+
+#define GRPC_PATH    "/grpc.health.v1.Health/Check"
+#define GRPC_PREFIX  5u /* before a message: whether it is compressed, and its length */
+#define GRPC_SERVING 1
+#define HEADERS_MAX  (CHECK_PLAN_HEADERS_MAX_ITEMS + 3u)
+#define EXCERPT_MAX  160u /* bytes of an answer that people are shown */
+
+void checkplan_deinit(struct checkplan *p)
+{
+    mem_free(p->next);
+    p->next = NULL;
+}
+
+/* ---- what is asked ---- */
+
+static const struct check_plan *plan_of(const struct checkplan *p)
+{
+    return p->what->plan;
+}
+
+/* A redirect by 307 or 308 keeps the method and the body, others make it a GET. */
+static bool keeps_method(const struct checkplan *p)
+{
+    return p->status == 0 || p->status == 307 || p->status == 308;
+}
+
+static bool says_host(const struct http_question *q)
+{
+    for (uint32_t i = 0; i < q->headers_n; i++) {
+        if (strncasecmp(q->headers[i], "Host:", 5) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* By TLS another name is asked for than the target's: the URL gets it, the connection goes to the target all the same,
+ * and so does its name as Host. `headers` has a place left. */
+static void name_server(const struct checkplan *p, struct http_question *q, const char **headers,
+                        struct arena *mem)
+{
+    struct bytes name = plan_of(p)->server_name;
+    const char *at = strstr(q->url, "://");
+
+    if (!name.len || !at || strncasecmp(q->url, "https", 5) != 0)
+        return;
+    const char *host = at + 3, *end = host + strcspn(host, "/?#");
+    const char *bracket = memchr(host, ']', (size_t)(end - host));
+    const char *colon =
+        memchr(bracket ? bracket : host, ':', (size_t)(end - (bracket ? bracket : host)));
+    const char *host_end = colon ? colon : end;
+
+    q->connect_to = arena_printf(mem, "::%.*s:", (int)(host_end - host), host);
+    if (!says_host(q))
+        headers[q->headers_n++] = arena_printf(mem, "Host: %.*s", (int)(end - host), host);
+    q->url = arena_printf(mem, "https://" BYTES_FMT "%s", BYTES_ARG(name), host_end);
+}
+
+static void ask_http(const struct checkplan *p, struct http_question *q, struct arena *mem)
+{
+    const struct check_plan *plan = plan_of(p);
+    const char **headers = arena_array(mem, HEADERS_MAX, sizeof(*headers));
+
+    for (uint32_t i = 0; i < plan->headers_n; i++)
+        headers[q->headers_n++] =
+            arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(plan->headers[i].key),
+                         BYTES_ARG(plan->headers[i].value));
+    q->headers = headers;
+    q->url = p->next ? p->next : arena_str(mem, plan->target);
+    name_server(p, q, headers, mem);
+    if (!keeps_method(p))
+        return;
+    if (plan->method.len)
+        q->method = arena_str(mem, plan->method);
+    q->body = plan->body;
+}
+
+static void put_varint(struct buf *out, size_t n)
+{
+    for (; n > 127; n >>= 7)
+        buf_byte(out, (uint8_t)(n | 128));
+    buf_byte(out, (uint8_t)n);
+}
+
+/* HealthCheckRequest: field 1 is the service's name. */
+static struct bytes grpc_request(struct bytes service, struct arena *mem)
+{
+    struct buf message = {0}, out = {0};
+
+    if (service.len) {
+        buf_byte(&message, 0x0a);
+        put_varint(&message, service.len);
+        buf_append(&message, service.data, service.len);
+    }
+    buf_byte(&out, 0);
+    for (int shift = 24; shift >= 0; shift -= 8)
+        buf_byte(&out, (uint8_t)(message.len >> shift));
+    buf_append(&out, message.data, message.len);
+    struct bytes request = arena_bytes(mem, buf_bytes(&out));
+
+    buf_deinit(&message);
+    buf_deinit(&out);
+    return request;
+}
+
+static void ask_grpc(const struct checkplan *p, struct http_question *q, struct arena *mem)
+{
+    const char **headers = arena_array(mem, 3, sizeof(*headers));
+    const struct check_plan *plan = plan_of(p);
+    struct bytes target = plan->target, service = {0};
+    const uint8_t *slash = memchr(target.data, '/', target.len);
+
+    if (slash) {
+        service = bytes_of(slash + 1, target.len - (size_t)(slash - target.data) - 1);
+        target.len = (size_t)(slash - target.data);
+    }
+    q->url = arena_printf(mem, "%s://" BYTES_FMT GRPC_PATH, plan->tls ? "https" : "http",
+                          BYTES_ARG(target));
+    q->method = "POST";
+    headers[q->headers_n++] = "Content-Type: application/grpc";
+    headers[q->headers_n++] = "TE: trailers";
+    q->headers = headers;
+    name_server(p, q, headers, mem);
+    q->body = grpc_request(service, mem);
+    q->http2 = true;
+}
+
+void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why)
+{
+    const struct check_plan *plan = plan_of(p);
+    struct http_question q = {.unverified = plan->unverified};
+    struct arena mem = {0};
+
+    if (plan->kind == RUN_KIND_HTTP) {
+        ask_http(p, &q, &mem);
+    } else if (plan->kind == RUN_KIND_GRPC) {
+        ask_grpc(p, &q, &mem);
+    } else {
+        q.url = arena_printf(&mem, "http://" BYTES_FMT, BYTES_ARG(plan->target));
+        q.connect_only = true;
+    }
+    void *request = http_get_start(h, &q, owner, ret_why);
+
+    arena_deinit(&mem);
+    return request;
+}
+
+/* ---- what it means ---- */
+
+/* Of an answer's body, in one line. */
+static void put_excerpt(struct buf *text, struct bytes body)
+{
+    struct arena mem = {0};
+    struct bytes line = wire_text_make(&mem, body, EXCERPT_MAX);
+
+    if (line.len)
+        buf_printf(text, ": " BYTES_FMT, BYTES_ARG(line));
+    arena_deinit(&mem);
+}
+
+static bool same_host(struct bytes a, struct bytes b)
+{
+    struct checktarget x, y;
+    const char *why;
+
+    return checktarget_read(&x, &(struct check_plan){.kind = RUN_KIND_HTTP, .target = a}, &why) ==
+               0 &&
+           checktarget_read(&y, &(struct check_plan){.kind = RUN_KIND_HTTP, .target = b}, &why) ==
+               0 &&
+           bytes_equal(x.host, y.host);
+}
+
+static enum checkplan_found redirect(struct checkplan *p, const struct http_result *r,
+                                     struct buf *text)
+{
+    struct bytes to = bytes_str(r->redirect);
+
+    if (p->hops == CHECKPLAN_HOPS) {
+        buf_printf(text, "redirected more than %u times", CHECKPLAN_HOPS);
+        return CHECKPLAN_BAD;
+    }
+    if (!p->what->elsewhere && !same_host(plan_of(p)->target, to)) {
+        buf_str(text, "redirected to another host: that needs kithd --check-other-hosts");
+        return CHECKPLAN_BAD;
+    }
+    p->hops++;
+    p->status = r->status;
+    mem_free(p->next);
+    p->next = mem_str(r->redirect);
+    return CHECKPLAN_AGAIN;
+}
+
+static enum checkplan_found judge_http(struct checkplan *p, const struct http_result *r,
+                                       struct buf *text)
+{
+    const struct check_plan *plan = plan_of(p);
+
+    if (r->redirect)
+        return redirect(p, r, text);
+    buf_printf(text, "HTTP " BYTES_FMT " " BYTES_FMT ": ",
+               BYTES_ARG(plan->method.len ? plan->method : bytes_str("GET")),
+               BYTES_ARG(plan->target));
+    if (r->status == 0) {
+        buf_str(text, r->why);
+        return CHECKPLAN_BAD;
+    }
+    buf_printf(text, "%ld", r->status);
+    put_excerpt(text, r->body);
+    if (r->status == 429)
+        return CHECKPLAN_WARNING;
+    return r->status >= 200 && r->status <= 299 ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
+}
+
+/* HealthCheckResponse: field 1 is a number. */
+static int grpc_status(struct bytes body)
+{
+    if (body.len < GRPC_PREFIX + 2 || body.data[0] != 0 || body.data[GRPC_PREFIX] != 0x08)
+        return 0;
+    return body.data[GRPC_PREFIX + 1];
+}
+
+static enum checkplan_found judge_grpc(const struct checkplan *p, const struct http_result *r,
+                                       struct buf *text)
+{
+    bool serves = r->status == 200 && r->grpc_status <= 0 && grpc_status(r->body) == GRPC_SERVING;
+
+    buf_printf(text, "gRPC " BYTES_FMT ": ", BYTES_ARG(plan_of(p)->target));
+    if (serves)
+        buf_str(text, "serving");
+    else if (r->status == 0)
+        buf_str(text, r->why);
+    else if (r->status != 200)
+        buf_printf(text, "HTTP status %ld", r->status);
+    else if (r->grpc_status > 0)
+        buf_printf(text, "gRPC status %d", r->grpc_status);
+    else
+        buf_str(text, "not serving");
+    return serves ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
+}
+
+enum checkplan_found checkplan_judge(struct checkplan *p, const struct http_result *r,
+                                     struct buf *text)
+{
+    if (plan_of(p)->kind == RUN_KIND_HTTP)
+        return judge_http(p, r, text);
+    if (plan_of(p)->kind == RUN_KIND_GRPC)
+        return judge_grpc(p, r, text);
+    buf_printf(text, "TCP connect " BYTES_FMT ": %s", BYTES_ARG(plan_of(p)->target),
+               r->connected ? "Success" : r->why);
+    return r->connected ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
+}

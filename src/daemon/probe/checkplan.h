@@ -1,0 +1,35 @@
+#ifndef KITH_SHELL_CHECKPLAN_H
+#define KITH_SHELL_CHECKPLAN_H
+/*
+ * Checks of registrations, as far as they are requests: what is asked, and what the answer means. Sources: Consul's
+ * documentation of checks, 1.15; grpc.health.v1 (the gRPC health checking protocol) and gRPC over HTTP/2.
+ *
+ *     http   any method, headers and body; 200 to 299 is passing, 429 a warning. CHECKPLAN_HOPS redirects are followed,
+ *            to the same host only unless others may be asked
+ *     tcp    a connection to an address or a name is accepted
+ *     grpc   grpc.health.v1.Health/Check says SERVING
+ */
+#include "os/http_get.h"
+#include "wire/effect.h"
+
+#define CHECKPLAN_HOPS 10u
+
+struct checkplan { /* a check that is under way; a zeroed one is at its begin */
+    const struct effect_check *what;
+    char *next;  /* where it goes on; owned */
+    long status; /* that sent it there */
+    unsigned hops;
+};
+
+void checkplan_deinit(struct checkplan *p);
+
+/* As http_get_start(). */
+void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why);
+
+enum checkplan_found { CHECKPLAN_GOOD, CHECKPLAN_WARNING, CHECKPLAN_BAD, CHECKPLAN_AGAIN };
+
+/* What was found, and a text for people; AGAIN: it is to be started once more. */
+enum checkplan_found checkplan_judge(struct checkplan *p, const struct http_result *r,
+                                     struct buf *text);
+
+#endif

@@ -1,0 +1,160 @@
+#include "daemon/shell_host.h"
+#include "runtime/cgroup.h"
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <ifaddrs.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+static uint64_t processors(void)
+{
+    cpu_set_t set;
+    if (sched_getaffinity(0, sizeof set, &set) == 0)
+        return (uint64_t)CPU_COUNT(&set);
+    long online = sysconf(_SC_NPROCESSORS_ONLN);
+    return online > 0 ? (uint64_t)online : 1;
+}
+
+static uint64_t memory_bytes(void)
+{
+    FILE *file = fopen("/proc/meminfo", "re");
+    unsigned long long kib = 0;
+    char line[256];
+    if (file == NULL)
+        return 0;
+    while (fgets(line, sizeof line, file) != NULL)
+        if (sscanf(line, "MemTotal: %llu kB", &kib) == 1)
+            break;
+    fclose(file);
+    return kib * 1024;
+}
+
+static uint64_t disk_bytes(const char *dir)
+{
+    struct statvfs s;
+    return statvfs(dir, &s) == 0 ? (uint64_t)s.f_bavail * s.f_frsize : 0;
+}
+
+uint64_t shell_host_disk(const char *dir)
+{
+    struct statvfs s;
+    return statvfs(dir, &s) == 0 ? (uint64_t)s.f_blocks * s.f_frsize : 0;
+}
+
+const char *shell_host_remote_filesystem(const char *dir)
+{
+    /* statfs(2); linux/magic.h has not all of them. */
+    static const struct {
+        uint32_t type;
+        const char *name;
+    } remote[] = {{0x6969, "NFS"},        {0xff534d42, "CIFS"}, {0xfe534d42, "SMB"},
+                  {0x517b, "SMB"},        {0x00c36400, "Ceph"}, {0x5346414f, "AFS"},
+                  {0x01021997, "9P"},     {0x01161970, "GFS2"}, {0x7461636f, "OCFS2"},
+                  {0x0bd00bd0, "Lustre"}, {0x47504653, "GPFS"}, {0x73757245, "Coda"}};
+    struct statfs s;
+    if (statfs(dir, &s) != 0)
+        return NULL;
+    for (size_t i = 0; i < sizeof remote / sizeof *remote; i++)
+        if (remote[i].type == (uint32_t)s.f_type)
+            return remote[i].name;
+    return NULL;
+}
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+struct resources shell_host_capacity(const char *data_dir)
+{
+    struct cgroup_limits limits = cgroup_limits("");
+    return (struct resources){
+        .cpu_millis = lower(1000 * processors(), limits.cpu_millis),
+        .memory_bytes = lower(memory_bytes(), limits.memory_bytes),
+        .disk_bytes = disk_bytes(data_dir),
+    };
+}
+
+static struct bytes print_address(const struct sockaddr *a, struct arena *mem)
+{
+    char text[INET6_ADDRSTRLEN] = "";
+    if (a->sa_family == AF_INET)
+        inet_ntop(AF_INET, &((const struct sockaddr_in *)a)->sin_addr, text, sizeof text);
+    else if (a->sa_family == AF_INET6)
+        inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)a)->sin6_addr, text, sizeof text);
+    return arena_bytes(mem, bytes_str(text));
+}
+
+uint32_t shell_host_addresses(const struct bytes **ret, struct arena *mem)
+{
+    struct ifaddrs *all = NULL;
+    uint32_t n = 0, max = 0;
+    if (getifaddrs(&all) != 0)
+        return 0;
+    for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next)
+        max++;
+    struct bytes *list = arena_array(mem, max, sizeof *list);
+    for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
+        if (i->ifa_addr != NULL)
+            list[n] = print_address(i->ifa_addr, mem);
+        n += i->ifa_addr != NULL && list[n].len > 0;
+    }
+    freeifaddrs(all);
+    *ret = list;
+    return n;
+}
+
+/* The beginning of a small file of /proc; empty when it cannot be read. */
+static void read_start(const char *path, char *text, size_t room)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd >= 0 ? read(fd, text, room - 1) : 0;
+    if (fd >= 0)
+        close(fd);
+    text[n > 0 ? n : 0] = '\0';
+}
+
+static uint16_t permille(uint64_t part, uint64_t all)
+{
+    return (uint16_t)(all == 0 || part > all ? 0 : part * 1000 / all);
+}
+
+/* Idle and waiting for disks is not busy; guests are counted in user already. */
+static uint16_t sample_cpu(struct host_sampler *s)
+{
+    char text[512];
+    unsigned long long v[8] = {0}, total = 0;
+    read_start("/proc/stat", text, sizeof text);
+    sscanf(text, "cpu %llu %llu %llu %llu %llu %llu %llu %llu", &v[0], &v[1], &v[2], &v[3], &v[4],
+           &v[5], &v[6], &v[7]);
+    for (size_t i = 0; i < 8; i++)
+        total += v[i];
+    uint64_t busy = total - v[3] - v[4];
+    uint16_t cpu = permille(busy - s->busy, total - s->total);
+    s->busy = busy;
+    s->total = total;
+    return cpu;
+}
+
+static uint64_t meminfo(const char *text, const char *name)
+{
+    unsigned long long kib = 0;
+    const char *at = strstr(text, name);
+    if (at != NULL)
+        sscanf(at + strlen(name), ": %llu", &kib);
+    return kib;
+}
+
+struct event_sample shell_host_sample(struct host_sampler *s)
+{
+    char text[512];
+    struct event_sample sample = {.cpu_permille = sample_cpu(s)};
+    read_start("/proc/meminfo", text, sizeof text);
+    uint64_t total = meminfo(text, "MemTotal");
+    sample.memory_permille = permille(total - meminfo(text, "MemAvailable"), total);
+    return sample;
+}

@@ -1,0 +1,41 @@
+#ifndef KITH_SHELL_LOOKUPS_H
+#define KITH_SHELL_LOOKUPS_H
+/*
+ * The thread that writes the lookup file (store/lookup_file.h): apart from the store's, so that a slow fsync
+ * never holds up what applications read.
+ *
+ * What it has written it can pass on to another thread of this program (HTTP): whole, in order, so that it knows what
+ * has changed, and finds it in the file. What could not be written is not passed on: all is told again then.
+ *
+ * Takes jobs (actor_message.h): EFFECT_LOOKUP. Sends reports: EVENT_LOOKUP_FAILED, once until all is told again; what
+ * comes meanwhile is dropped, and the age of what readers see grows.
+ */
+#include "store/lookup_file.h"
+#include "wire/effect.h"
+#include <czmq.h>
+#include <stdatomic.h>
+
+/* How often the loop says that all is well: readers' age is never more than this, and what waits in the queue,
+ * while the daemon works. */
+#define LOOKUPS_BEAT_US    (400 * KITH_MS)
+#define LOOKUPS_BEAT_EARLY (60 * KITH_MS) /* so much earlier if something else wakes the loop */
+
+struct shell_lookups { /* used until the actor has ended */
+    struct lookup_file *file;
+    zsock_t *onward; /* jobs go there when they are done, with who owns them; NULL: nowhere */
+    zactor_t *actor;
+    uint64_t given;            /* mails to the actor */
+    atomic_uint_fast64_t done; /* of these, while the file has all that they said */
+};
+
+/* The first two are set; the rest is zeroed. */
+void shell_lookups_begin(struct shell_lookups *l);
+
+struct job;
+void shell_lookups_give(struct shell_lookups *l,
+                        struct job *j); /* of an EFFECT_LOOKUP; takes it over */
+/* The peer's thread is alive, and has told all that it knows up to now. While the actor has nothing to do it sleeps
+ * on: the file's age is set from here. */
+void shell_lookups_beat(struct shell_lookups *l);
+
+#endif

@@ -1,0 +1,39 @@
+#ifndef KITH_SHELL_EXECS_H
+#define KITH_SHELL_EXECS_H
+/*
+ * Programs that people run beside an instance (`kith exec`, `kith profile`). Each is a session: whoever wants it asks
+ * again and again, with input, and is told what it has written since (message exec). An answer that was lost is made
+ * again, since output is kept until the next question says that it came; so is input, which counts from the begin.
+ *
+ * Part of the actor for processes: one thread, nothing blocks.
+ */
+#include "daemon/pollset.h"
+#include "wire/effect.h"
+
+#include <czmq.h>
+
+#define EXECS_MAX 16
+#define EXECS_KEPT                                                                                 \
+    (256u << 10) /* bytes of output that nobody has fetched; then the program waits */
+#define EXECS_WAIT_US   (5 * KITH_SEC)  /* an answer waits so long at most */
+#define EXECS_SILENT_US (30 * KITH_SEC) /* one that nobody asks about is ended */
+
+struct execs;
+
+struct execs_config { /* borrowed until execs_free() */
+    struct pollset *set;
+    zsock_t *pipe; /* where EVENT_EXEC_SAID goes */
+    const char *data, *kith_run;
+    uint64_t open_files; /* limit that programs get; 0: the daemon's own */
+};
+
+struct execs *execs_new(const struct execs_config *c);
+void execs_free(struct execs *s); /* ends all that run; fine with NULL */
+
+void execs_ask(struct execs *s, const struct effect_exec *e);
+
+/* After each wait of the set. */
+void execs_time(struct execs *s, kith_time now_us);
+kith_time execs_deadline(const struct execs *s);
+
+#endif

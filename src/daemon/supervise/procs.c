@@ -1,0 +1,492 @@
+#include "daemon/supervise/procs_internal.h"
+
+#include "base/mem.h"
+#include "daemon/actor_message.h"
+#include "daemon/supervise/spawn.h"
+#include "daemon/user_ids.h"
+#include "daemon/zoneinfo.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "runtime/confine.h"
+#include "runtime/outlog.h"
+#include "runtime/procenv.h"
+#include "runtime/rundir.h"
+#include "runtime/runfiles.h"
+#include "runtime/runsecrets.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* ---- the config, and the actor's memory ---- */
+
+struct procs *procs_new(const struct procs_config *c)
+{
+    char run[RUNDIR_PATH_MAX];
+    struct procs *p = mem_alloc(sizeof *p);
+    p->data = mem_str(c->data);
+    p->kith_run = mem_str(c->kith_run);
+    p->default_user = mem_str(c->default_user != NULL ? c->default_user : "");
+    p->open_files = c->open_files;
+    p->image_bytes = c->image_bytes;
+    p->run = mem_str(rundir_path(run, c->data, "run", NULL) ? run : c->data);
+    pollset_init(&p->set);
+    return p;
+}
+
+static void end_report(struct instance *i)
+{
+    pollset_remove(&i->report_item);
+    if (i->report_fd >= 0)
+        close(i->report_fd);
+    i->report_fd = -1;
+}
+
+static void forget(struct procs *p, struct instance *i)
+{
+    TREE_REMOVE(instance_tree, &p->instances, i);
+    end_report(i);
+    pollset_remove(&i->end_item);
+    process_close(&i->runner);
+    if (i->failed != NULL)
+        report_free(i->failed);
+    mem_free(i->dir);
+    mem_free(i);
+}
+
+void procs_free(struct procs *p)
+{
+    if (p == NULL)
+        return;
+    struct instance *i, *next;
+    TREE_FOREACH_SAFE(i, instance_tree, &p->instances, next)
+    forget(p, i);
+    execs_free(p->execs);
+    sizes_free(p->sizes);
+    pollset_remove(&p->jobs);
+    pollset_deinit(&p->set);
+    mem_free(p->data);
+    mem_free(p->run);
+    mem_free(p->kith_run);
+    mem_free(p->default_user);
+    mem_free(p);
+}
+
+struct instance *procs_instance(struct procs *p, const struct ulid *id)
+{
+    struct instance key = {.id = *id};
+    return TREE_FIND(instance_tree, &p->instances, &key);
+}
+
+void procs_watch(struct procs *p, const struct ulid *id, const char *dir,
+                 const struct process *runner, int report_fd)
+{
+    struct instance *i = mem_alloc(sizeof *i);
+    *i = (struct instance){
+        .id = *id, .dir = mem_str(dir), .runner = *runner, .report_fd = report_fd};
+    i->kill_at_us = KITH_NEVER;
+    TREE_INSERT(instance_tree, &p->instances, i);
+    if (runner->pidfd >= 0)
+        pollset_add_fd(&p->set, &i->end_item, runner->pidfd, /* tell= */ NULL, /* arg= */ NULL);
+    if (report_fd >= 0)
+        pollset_add_fd(&p->set, &i->report_item, report_fd, /* tell= */ NULL, /* arg= */ NULL);
+}
+
+bool procs_dir(const struct procs *p, const struct ulid *id, char out[RUNDIR_PATH_MAX])
+{
+    return rundir_path(out, p->run, ulid_text(id).s, NULL);
+}
+
+/* ---- reports ---- */
+
+static struct report *started_report(const struct ulid *id, const struct lineage_found *data,
+                                     const struct event_started *started)
+{
+    struct report *r = report_new(EVENT_STARTED);
+    r->event.started = *started;
+    r->event.started.instance = *id;
+    r->event.started.data = data->data;
+    r->event.started.aside = data->aside;
+    r->event.started.why = arena_bytes(&r->mem, started->why);
+    return r;
+}
+
+static void tell_started(struct procs *p, const struct ulid *id, const struct lineage_found *data,
+                         const struct event_started *started)
+{
+    mail_send(p->pipe, started_report(id, data, started));
+}
+
+static void tell_exited(struct procs *p, const struct ulid *id, const struct run_exit *e)
+{
+    struct report *r = report_new(EVENT_EXITED);
+    r->event.exited = (struct event_exited){
+        .instance = *id, .exit_status = e->status, .ran_out = e->ran_out, .lapsed = e->lapsed};
+    mail_send(p->pipe, r);
+}
+
+/* ---- start ---- */
+
+static struct run_secrets secrets_of(const struct effect_start *e)
+{
+    return (struct run_secrets){e->instance, e->secrets, e->secrets_n};
+}
+
+/* Fills *ret from the effect; false and *why when it cannot be an intent. */
+static bool make_intent(struct procs *p, const struct effect_start *e, struct run_intent *ret,
+                        struct arena *mem, const char **why)
+{
+    struct wire_error err;
+    char *dir = procenv_data_dir(mem, p->data, e->service, e->slot);
+    if (dir == NULL) {
+        *why = "its service or slot has a name that no folder can have";
+        return false;
+    }
+    *ret = (struct run_intent){.instance = e->instance, .service = e->service, .slot = e->slot};
+    ret->data_dir = bytes_str(dir);
+    ret->container = e->container;
+    ret->image_bytes = p->image_bytes;
+    ret->user =
+        e->user.len > 0 || e->container.image.len > 0 ? e->user : bytes_str(p->default_user);
+    if (e->container.image.len == 0 && ret->user.len > 0)
+        ret->ids = user_ids(mem, ret->user);
+    ret->ports = e->ports;
+    ret->ports_n = e->ports_n;
+    ret->log_file_bytes = OUTLOG_FILE_BYTES;
+    ret->log_files = OUTLOG_FILES;
+    ret->stop = e->stop;
+    ret->limits = e->limits;
+    ret->lease_us = e->lease_us;
+    ret->open_files = p->open_files;
+    ret->hears = true;
+    ret->artifact = e->artifact;
+    ret->secrets = e->secrets_n > 0;
+    struct procenv_folders folders = procenv_folders(mem, p->data, ret);
+    procenv_fill(ret, mem, &folders, e->argv, e->argv_n, e->env, e->env_n);
+    ret->before_start = procenv_hook(mem, &e->before_start, &folders);
+    ret->before_stop = procenv_hook(mem, &e->before_stop, &folders);
+    if (wire_check(&run_intent_struct, ret, &err) != 0) {
+        *why = arena_printf(mem, "%s: %s", err.field, err.why);
+        return false;
+    }
+    struct run_secrets secrets = secrets_of(e);
+    *why = runsecrets_problem(&secrets, mem);
+    return *why == NULL;
+}
+
+/* Writes the intent and starts kith-run under the directory's lock. NULL, or why not. */
+static const char *launch(struct procs *p, const struct effect_start *e,
+                          const struct run_intent *intent, const char *dir,
+                          const struct lineage_found *data, bool *ret_by_host, struct arena *mem)
+{
+    mkdir(p->run, 0700);
+    mkdir(dir, 0700);
+    int lock = rundir_lock(dir);
+    *ret_by_host = lock >= 0 || errno != EWOULDBLOCK;
+    if (lock < 0)
+        return errno == EWOULDBLOCK ? "it runs already"
+                                    : arena_printf(mem, "cannot lock %s: %s", dir, strerror(errno));
+    rundir_clean(dir);
+    struct procenv_folders folders = procenv_folders(mem, p->data, intent);
+    const char *wrong = runfiles_put(dir, e->files, e->files_n, &folders, ret_by_host, mem);
+    if (wrong != NULL) {
+        close(lock);
+        return wrong;
+    }
+    *ret_by_host = true;
+    struct buf out = {0};
+    run_intent_encode(&out, intent);
+    int rc = rundir_write(dir, "intent", buf_bytes(&out), /* sync= */ true);
+    buf_deinit(&out);
+    struct spawned s;
+    struct run_secrets secrets = secrets_of(e);
+    if (rc == 0)
+        rc = spawn_runner(&s, p->kith_run, dir, lock, &secrets);
+    int why = errno;
+    close(lock);
+    if (rc != 0) {
+        rundir_clean(dir);
+        return arena_printf(mem, "cannot start %s: %s", p->kith_run, strerror(why));
+    }
+    procs_watch(p, &intent->instance, dir, &s.process, s.report_fd);
+    procs_instance(p, &intent->instance)->data = *data;
+    return NULL;
+}
+
+/* NULL, or why it cannot start with the data that it is to have. */
+static const char *settle_data(const struct effect_start *e, const struct run_intent *intent,
+                               struct lineage_found *ret, bool *ret_by_host, struct arena *mem)
+{
+    struct lineage_want want = {.instance = e->instance,
+                                .data = e->data,
+                                .state = e->state,
+                                .began = e->began,
+                                .anew = e->anew};
+    struct buf why = {0};
+    const char *text = NULL;
+    int rc = e->data_counts ? lineage_begin(arena_str(mem, intent->data_dir), &want, ret, &why) : 0;
+    if (rc != 0)
+        text = arena_str(mem, buf_bytes(&why));
+    *ret_by_host = rc == LINEAGE_HOST;
+    buf_deinit(&why);
+    return text;
+}
+
+static void start(struct procs *p, const struct effect_start *e)
+{
+    char dir[RUNDIR_PATH_MAX];
+    struct arena mem = {0};
+    struct run_intent intent;
+    struct lineage_found data = {0};
+    const char *why = NULL;
+    bool by_host = false;
+    if (procs_instance(p, &e->instance) != NULL)
+        why = "it runs already";
+    else if (!procs_dir(p, &e->instance, dir))
+        why = "the data folder's path is too long";
+    else if (make_intent(p, e, &intent, &mem, &why) &&
+             (why = settle_data(e, &intent, &data, &by_host, &mem)) == NULL)
+        why = launch(p, e, &intent, dir, &data, &by_host, &mem);
+    if (why != NULL)
+        tell_started(p, &e->instance, &data,
+                     &(struct event_started){.why = bytes_str(why), .by_host = by_host});
+    arena_deinit(&mem);
+}
+
+/* "+": what it says, or the file that an older kith-run has written before. */
+static bool has_started(const struct instance *i, const char *text, struct event_started *ret)
+{
+    struct arena mem = {0};
+    struct run_state state = {0};
+    bool told = text[0] == '+' &&
+                (sscanf(text + 1, RUNDIR_STARTED_FORMAT, &state.pid, &state.started_ms) == 2 ||
+                 rundir_state(i->dir, &state, &mem));
+    *ret = (struct event_started){.pid = state.pid, .started_ms = state.started_ms};
+    arena_deinit(&mem);
+    return told;
+}
+
+/* kith-run has told how it went, or has ended without. */
+static void on_report(struct procs *p, struct instance *i)
+{
+    char text[RUNDIR_REPORT_MAX + 1];
+    struct event_started started;
+    ssize_t got = read(i->report_fd, text, sizeof text - 1);
+    text[got > 0 ? got : 0] = '\0';
+    if (text[0] == RUNDIR_FETCHES) {
+        tell_started(p, &i->id, &i->data,
+                     &(struct event_started){.why = bytes_str(text + 1), .fetches = true});
+        return;
+    }
+    end_report(i);
+    if (has_started(i, text, &started)) {
+        tell_started(p, &i->id, &i->data, &started);
+    } else {
+        const char *why =
+            text[0] == '-' || text[0] == RUNDIR_HOOK_FAILED ? text + 1 : "kith-run ended at once";
+        bool by_host = got > 1 && text[got - 1] == '\0';
+        struct run_exit e;
+        started = (struct event_started){.why = bytes_str(why), .by_host = by_host};
+        if (text[0] == RUNDIR_HOOK_FAILED && rundir_exit(i->dir, &e))
+            started.hook_status = e.status;
+        i->failed = started_report(&i->id, &i->data, &started);
+        rundir_clean(i->dir);
+    }
+}
+
+/* ---- end ---- */
+
+/* kith-run has ended: normally after it wrote the status and killed all, else all is killed here. */
+static void on_end(struct procs *p, struct instance *i)
+{
+    struct run_exit e;
+    struct stat st;
+    char intent[RUNDIR_PATH_MAX];
+    if (i->report_fd >= 0)
+        on_report(p, i);
+    bool known = rundir_exit(i->dir, &e);
+    if (!known) {
+        e = (struct run_exit){.status = EXIT_UNKNOWN};
+        /* While kith-run is a zombie its number, and so the session's, is still its own. */
+        char marker[64];
+        snprintf(marker, sizeof marker, "%s=%s", RUNDIR_MARKER, ulid_text(&i->id).s);
+        procfs_kill_instance(i->runner.pid, marker);
+        confine_sweep("", ulid_text(&i->id).s);
+    }
+    process_reap(&i->runner); /* ours, or adopted: then no child */
+    if (i->failed != NULL)
+        mail_send(p->pipe, i->failed);
+    i->failed = NULL;
+    /* A failed start has been cleaned, and told by EVENT_STARTED. */
+    if (rundir_path(intent, i->dir, "intent", NULL) && stat(intent, &st) == 0)
+        tell_exited(p, &i->id, &e);
+    forget(p, i);
+}
+
+static void pass_signal(struct procs *p, const struct effect_signal *e)
+{
+    struct instance *i = procs_instance(p, &e->instance);
+    if (i == NULL)
+        return;
+    if (e->signal != SIGHUP) /* which tells of news */
+        (void)rundir_write(i->dir, "told", (struct bytes){0}, /* sync= */ false);
+    process_signal(&i->runner, SIGRTMIN, e->signal);
+    if (e->signal == SIGKILL && i->kill_at_us == KITH_NEVER)
+        i->kill_at_us = clock_now_us() + PROCS_KILL_WAIT_US;
+}
+
+/* kith-run reads it when the time that it knows of is over. */
+static void extend(struct procs *p, const struct effect_lease *e)
+{
+    struct instance *i = procs_instance(p, &e->instance);
+    struct run_lease lease = {.until_us = e->until_us};
+    struct buf out = {0};
+    run_lease_encode(&out, &lease);
+    if (i != NULL && rundir_write(i->dir, "lease", buf_bytes(&out), /* sync= */ false) != 0)
+        log_line(LOG_WARN_, "cannot write %s/lease: %s", i->dir, strerror(errno));
+    buf_deinit(&out);
+}
+
+/* kith-run did not manage: it and everything of the instance is killed from here. */
+static void kill_overdue(struct procs *p, kith_time now_us)
+{
+    struct instance *i;
+    TREE_FOREACH (i, instance_tree, &p->instances) {
+        char marker[64];
+        if (now_us < i->kill_at_us)
+            continue;
+        snprintf(marker, sizeof marker, "%s=%s", RUNDIR_MARKER, ulid_text(&i->id).s);
+        log_line(LOG_WARN_, "instance %s: kith-run does not answer, killing it", marker);
+        procfs_kill_instance(i->runner.pid, marker);
+        i->kill_at_us = now_us + PROCS_KILL_WAIT_US;
+    }
+}
+
+/* Keeps the output of the last few that ended; ULIDs sort by age. */
+static void clean(struct procs *p, const struct ulid *id)
+{
+    char dir[RUNDIR_PATH_MAX];
+    if (procs_instance(p, id) != NULL || !procs_dir(p, id, dir))
+        return;
+    rundir_clean(dir);
+    runsecrets_remove(id); /* where kith-run was killed */
+    struct dirent **names;
+    int count = scandir(p->run, &names, NULL, alphasort), kept = 0;
+    for (int i = count - 1; i >= 0; i--) {
+        char path[RUNDIR_PATH_MAX], intent[RUNDIR_PATH_MAX];
+        struct stat st;
+        bool ended = names[i]->d_name[0] != '.' &&
+                     rundir_path(path, p->run, names[i]->d_name, NULL) &&
+                     rundir_path(intent, path, "intent", NULL) && stat(intent, &st) < 0;
+        if (ended && ++kept > PROCS_LOGS_KEPT)
+            rundir_remove(path);
+        free(names[i]);
+    }
+    if (count >= 0)
+        free(names);
+}
+
+/* ---- the actor ---- */
+
+static void on_job(struct procs *p, const struct effect *e)
+{
+    switch (e->kind) {
+    case EFFECT_START:
+        start(p, &e->start);
+        break;
+    case EFFECT_FILES:
+        procs_renew_files(p, &e->files);
+        break;
+    case EFFECT_SIZE:
+        procs_measure(p, &e->size);
+        break;
+    case EFFECT_SIGNAL:
+        pass_signal(p, &e->signal);
+        break;
+    case EFFECT_LEASE:
+        extend(p, &e->lease);
+        break;
+    case EFFECT_CLEAN:
+        clean(p, &e->clean);
+        break;
+    case EFFECT_CLAIM:
+        procs_claim(p, &e->claim);
+        break;
+    case EFFECT_READ_ZONE:
+        mail_send(p->pipe, zoneinfo_read(e->read_zone));
+        break;
+    case EFFECT_READ_LOG:
+        procs_read_log(p, &e->read_log);
+        break;
+    case EFFECT_EXEC:
+        if (p->execs == NULL)
+            p->execs = execs_new(&(struct execs_config){.set = &p->set,
+                                                        .pipe = p->pipe,
+                                                        .data = p->data,
+                                                        .kith_run = p->kith_run,
+                                                        .open_files = p->open_files});
+        execs_ask(p->execs, &e->exec);
+        break;
+    default:
+        break;
+    }
+}
+
+static void take_jobs(struct procs *p, bool *ret_end)
+{
+    for (struct job *j; (j = mail_receive(p->pipe, ret_end)) != NULL;) {
+        on_job(p, &j->effects.items[0]);
+        job_free(j);
+    }
+}
+
+static kith_time deadline(const struct procs *p)
+{
+    kith_time until_us = p->execs != NULL ? execs_deadline(p->execs) : KITH_NEVER;
+    struct instance *i;
+    TREE_FOREACH (i, instance_tree, (struct instance_tree *)&p->instances) {
+        if (i->runner.pidfd < 0)
+            until_us = kith_time_min(until_us, clock_now_us() + PROCFS_LOOK_US);
+        until_us = kith_time_min(until_us, i->kill_at_us);
+    }
+    return until_us;
+}
+
+static void turn(struct procs *p, bool *ret_end)
+{
+    struct instance *i, *next;
+    pollset_wait(&p->set, deadline(p));
+    TREE_FOREACH_SAFE(i, instance_tree, &p->instances, next)
+    {
+        if (pollset_ready(&i->report_item) != 0)
+            on_report(p, i);
+        if (i->runner.pidfd < 0 ? process_ended(&i->runner) : pollset_ready(&i->end_item) != 0)
+            on_end(p, i);
+    }
+    kill_overdue(p, clock_now_us());
+    if (p->sizes != NULL)
+        sizes_turn(p->sizes);
+    if (p->execs != NULL)
+        execs_time(p->execs, clock_now_us());
+    take_jobs(p, ret_end);
+}
+
+static void actor(zsock_t *pipe, void *arg)
+{
+    struct procs *p = arg;
+    bool end = false;
+    p->pipe = pipe;
+    pollset_add(&p->set, &p->jobs, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
+    zsock_signal(pipe, 0);
+    while (!end)
+        turn(p, &end);
+    mail_end(pipe);
+    procs_free(p);
+}
+
+zactor_t *procs_start(struct procs *p)
+{
+    return zactor_new(actor, p);
+}

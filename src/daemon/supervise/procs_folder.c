@@ -1,0 +1,41 @@
+/* What instances find in their folders, and how much they write there. */
+#include "daemon/supervise/procs_internal.h"
+#include "os/log.h"
+#include "runtime/procenv.h"
+#include "runtime/rundir.h"
+#include "runtime/runfiles.h"
+
+#include <signal.h>
+
+void procs_renew_files(struct procs *p, const struct effect_files *e)
+{
+    struct instance *i = procs_instance(p, &e->instance);
+    struct arena mem = {0};
+    struct run_intent intent;
+    bool changed = false;
+    const char *why = NULL;
+    if (i != NULL && rundir_intent(i->dir, &intent, &mem)) {
+        struct procenv_folders folders = procenv_folders(&mem, p->data, &intent);
+        why = runfiles_put(i->dir, e->files, e->files_n, &folders, &changed, &mem);
+    }
+    if (why != NULL)
+        log_line(LOG_WARN_, "instance %s keeps its former files: %s", ulid_text(&e->instance).s,
+                 why);
+    else if (changed)
+        process_signal(&i->runner, SIGRTMIN, RUNFILES_NEWS);
+    arena_deinit(&mem);
+}
+
+void procs_measure(struct procs *p, const struct ulid *id)
+{
+    struct instance *i = procs_instance(p, id);
+    struct arena mem = {0};
+    struct run_intent intent;
+    if (p->sizes == NULL)
+        p->sizes = sizes_new(&p->set, p->pipe, p->kith_run);
+    if (i != NULL && rundir_intent(i->dir, &intent, &mem)) {
+        const char *box = arena_printf(&mem, "%s/boxes/%s/upper", p->data, ulid_text(id).s);
+        sizes_ask(p->sizes, id, (const char *[]){arena_str(&mem, intent.data_dir), box, NULL});
+    }
+    arena_deinit(&mem);
+}

@@ -1,0 +1,136 @@
+#include "daemon/supervise/sizes.h"
+
+#include "base/mem.h"
+#include "daemon/actor_message.h"
+#include "daemon/supervise/spawn.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/queue.h>
+#include <unistd.h>
+
+struct wish {
+    struct ulid instance;
+    char **argv; /* in mem */
+    struct arena mem;
+    STAILQ_ENTRY(wish) by_age;
+};
+
+STAILQ_HEAD(wish_list, wish);
+
+struct sizes {
+    struct pollset *set;
+    zsock_t *pipe;
+    char *kith_run;
+    struct wish_list wishes; /* the first is being measured, if `fd` is open */
+    struct pollset_item item;
+    struct process walker;
+    int fd;
+};
+
+struct sizes *sizes_new(struct pollset *set, zsock_t *pipe, const char *kith_run)
+{
+    struct sizes *s = mem_alloc(sizeof *s);
+    s->set = set;
+    s->pipe = pipe;
+    s->kith_run = mem_str(kith_run);
+    s->fd = -1;
+    STAILQ_INIT(&s->wishes);
+    return s;
+}
+
+static void end_walker(struct sizes *s)
+{
+    if (s->fd < 0)
+        return;
+    pollset_remove(&s->item);
+    close(s->fd);
+    s->fd = -1;
+    process_signal(&s->walker, SIGKILL, 0); /* it has ended, or is not wanted */
+    process_reap(&s->walker);
+    process_close(&s->walker);
+}
+
+static void drop_first(struct sizes *s)
+{
+    struct wish *w = STAILQ_FIRST(&s->wishes);
+    STAILQ_REMOVE_HEAD(&s->wishes, by_age);
+    arena_deinit(&w->mem);
+    mem_free(w);
+}
+
+void sizes_free(struct sizes *s)
+{
+    if (s == NULL)
+        return;
+    end_walker(s);
+    while (!STAILQ_EMPTY(&s->wishes))
+        drop_first(s);
+    mem_free(s->kith_run);
+    mem_free(s);
+}
+
+/* The next one that can be. */
+static void start(struct sizes *s)
+{
+    char *env[] = {NULL};
+    int answer[2];
+    while (s->fd < 0 && !STAILQ_EMPTY(&s->wishes)) {
+        struct spawned spawned;
+        int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+        if (pipe2(answer, O_CLOEXEC) != 0) {
+            close(null);
+            return; /* with the next wish */
+        }
+        int rc = spawn_joined(&spawned, STAILQ_FIRST(&s->wishes)->argv, env,
+                              (int[]){null, answer[1], null});
+        close(null);
+        close(answer[1]);
+        if (rc != 0) {
+            close(answer[0]);
+            drop_first(s);
+            continue;
+        }
+        s->walker = spawned.process;
+        s->fd = answer[0];
+        pollset_add_fd(s->set, &s->item, s->fd, /* tell= */ NULL, /* arg= */ NULL);
+    }
+}
+
+void sizes_ask(struct sizes *s, const struct ulid *instance, const char *const *folders)
+{
+    struct wish *w = NULL;
+    uint32_t n = 0;
+    STAILQ_FOREACH(w, &s->wishes, by_age)
+    {
+        if (ulid_equal(&w->instance, instance))
+            return;
+    }
+    while (folders[n] != NULL)
+        n++;
+    w = mem_alloc(sizeof *w);
+    w->instance = *instance;
+    w->argv = arena_array(&w->mem, n + 3, sizeof *w->argv);
+    w->argv[0] = s->kith_run;
+    w->argv[1] = arena_str(&w->mem, bytes_str("measure"));
+    for (uint32_t i = 0; i < n; i++)
+        w->argv[2 + i] = arena_str(&w->mem, bytes_str(folders[i]));
+    STAILQ_INSERT_TAIL(&s->wishes, w, by_age);
+    start(s);
+}
+
+void sizes_turn(struct sizes *s)
+{
+    char text[32];
+    if (s->fd < 0 || pollset_ready(&s->item) == 0)
+        return;
+    ssize_t got = read(s->fd, text, sizeof text - 1); /* it writes once, at its end */
+    text[got > 0 ? got : 0] = '\0';
+    struct report *r = report_new(EVENT_SIZED);
+    r->event.sized = (struct event_sized){.instance = STAILQ_FIRST(&s->wishes)->instance,
+                                          .bytes = strtoull(text, NULL, 10)};
+    mail_send(s->pipe, r);
+    end_walker(s);
+    drop_first(s);
+    start(s);
+}

@@ -1,0 +1,24 @@
+#ifndef KITH_SHELL_SIZES_H
+#define KITH_SHELL_SIZES_H
+/*
+ * How large the folders of instances are: found out by `kith-run measure`, for one instance at a time, so that many
+ * large ones cost no more than one does. It walks them at the lowest priority, and each answer is EVENT_SIZED.
+ */
+#include "base/arena.h"
+#include "daemon/pollset.h"
+#include "wire/effect.h"
+
+#include <czmq.h>
+
+struct sizes;
+
+/* The pollset and the pipe that reports go to are borrowed; so is the path of kith-run. */
+struct sizes *sizes_new(struct pollset *set, zsock_t *pipe, const char *kith_run);
+void sizes_free(struct sizes *s);
+
+/* `folders`: NULL behind the last. Asked again before the answer, it is measured once. */
+void sizes_ask(struct sizes *s, const struct ulid *instance, const char *const *folders);
+/* To be called whenever something was ready. */
+void sizes_turn(struct sizes *s);
+
+#endif

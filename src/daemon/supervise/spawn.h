@@ -1,0 +1,25 @@
+#ifndef KITH_SHELL_SPAWN_H
+#define KITH_SHELL_SPAWN_H
+/*
+ * Starts kith-run, as runner of an instance or of a health check, in a session of its own. Children get
+ * no descriptor but those named here, all signals blocked (kith-run unblocks them when it is ready) and
+ * /dev/null for the rest, so that nobody who reads the daemon's output waits for its services.
+ */
+#include "os/procfs.h"
+#include "wire/gen/run.h"
+
+struct spawned {
+    struct process process;
+    int report_fd; /* non-blocking; see rundir.h. -1 for a check */
+};
+
+/* `kith-run DIR`, which holds the secrets (runsecrets.h). 0, or 1 with errno. */
+int spawn_runner(struct spawned *ret, const char *kith_run, const char *dir, int lock_fd,
+                 const struct run_secrets *secrets);
+
+/* argv[0] is kith-run's path. 0, or 1 with errno. */
+int spawn_check(struct spawned *ret, char *const argv[], char *const env[]);
+/* The same with these as descriptors 0, 1 and 2. All are above 2. */
+int spawn_joined(struct spawned *ret, char *const argv[], char *const env[], const int fds[3]);
+
+#endif

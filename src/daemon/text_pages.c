@@ -1,0 +1,19 @@
+#include "daemon/text_pages.h"
+#include <stdio.h>
+#include <sys/mman.h>
+
+/* Code alone: what cannot be written besides may have been, before it was closed (RELRO), and would be lost. */
+void text_pages_give_up(void)
+{
+    char line[512], rights[5], path;
+    unsigned long from, to;
+    FILE *maps = fopen("/proc/self/maps", "re");
+    if (maps == NULL)
+        return;
+    while (fgets(line, sizeof line, maps) != NULL) {
+        if (sscanf(line, "%lx-%lx %4s %*s %*s %*s %c", &from, &to, rights, &path) == 4 &&
+            path == '/' && rights[1] == '-' && rights[2] == 'x' && rights[3] == 'p')
+            (void)madvise((void *)from, to - from, MADV_DONTNEED);
+    }
+    fclose(maps);
+}

@@ -1,0 +1,116 @@
+#include "daemon/transfer/lend.h"
+
+#include "base/mem.h"
+#include "daemon/transfer/program.h"
+#include "runtime/procenv.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+struct lender {
+    struct pollset *set;
+    const char *data;
+};
+
+struct loan {
+    struct program program;
+    struct stream *stream; /* NULL: it has ended */
+};
+
+struct lender *lender_new(struct pollset *set, const char *data)
+{
+    struct lender *l = mem_alloc(sizeof(*l));
+
+    *l = (struct lender){.set = set, .data = data};
+    return l;
+}
+
+void lender_free(struct lender *l)
+{
+    mem_free(l);
+}
+
+/* The stream goes on until all that rsync wrote is out; then on_stream_ended() is called. */
+static void on_program_ended(void *arg, int status, const char *why)
+{
+    struct loan *loan = arg;
+
+    stream_finish(loan->stream, status == 0 ? NULL : why);
+}
+
+static void on_stream_ended(void *arg, const struct stream_result *result)
+{
+    struct loan *loan = arg;
+
+    (void)result;
+    program_stop(&loan->program);
+    mem_free(loan);
+}
+
+/* Letters alone: they become a part of rsync's command line. */
+static bool are_abilities(struct bytes b)
+{
+    for (size_t i = 0; i < b.len; i++) {
+        if (!isalpha(b.data[i]))
+            return false;
+    }
+    return true;
+}
+
+static int start(struct loan *loan, struct pollset *set, const char *dir, const struct stat *st,
+                 struct bytes abilities, struct stream_user *ret, struct arena *mem,
+                 struct buf *why)
+{
+    /* What rsync itself asks a remote one for when it is called as in move.c. */
+    struct program_plan plan = {
+        .uid = st->st_uid,
+        .gid = st->st_gid,
+        .argv = {"rsync", "--server", "--sender",
+                 arena_printf(mem, "-lHogDtpAXrSze." BYTES_FMT, BYTES_ARG(abilities)),
+                 "--compress-choice=lz4", "--inplace", ".", arena_printf(mem, "%s/", dir), NULL},
+        .joined = true,
+        .ended = on_program_ended,
+        .arg = loan};
+
+    buf_str(why, "at the other host ");
+    if (program_start(&loan->program, set, &plan, why) != 0)
+        return 1;
+    *ret = (struct stream_user){
+        .from_fd = plan.from_fd, .to_fd = plan.to_fd, .ended = on_stream_ended, .arg = loan};
+    return 0;
+}
+
+int lender_take(void *arg, struct stream *s, const struct stream_call *call,
+                struct stream_user *ret, struct buf *why)
+{
+    struct lender *l = arg;
+    struct arena mem = {0};
+    struct data_wanted wanted;
+    struct wire_error err;
+    struct stat st;
+    char *dir = NULL;
+    int bad = data_wanted_decode(&wanted, call->header, &mem, &err);
+
+    if (!bad)
+        dir = procenv_data_dir(&mem, l->data, wanted.service, wanted.slot);
+    if (bad || !dir || !are_abilities(wanted.abilities)) {
+        buf_str(why, "it is not said which data");
+        bad = 1;
+    } else if (lstat(dir, &st) != 0 || !S_ISDIR(st.st_mode)) {
+        buf_printf(why, "that host has no data of " BYTES_FMT "/" BYTES_FMT,
+                   BYTES_ARG(wanted.service), BYTES_ARG(wanted.slot));
+        bad = 1;
+    }
+    if (!bad) {
+        struct loan *loan = mem_alloc(sizeof(*loan));
+
+        loan->stream = s;
+        bad = start(loan, l->set, dir, &st, wanted.abilities, ret, &mem, why);
+        if (bad)
+            mem_free(loan);
+    }
+    arena_deinit(&mem);
+    return bad;
+}

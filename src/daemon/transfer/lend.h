@@ -1,0 +1,21 @@
+#ifndef KITH_SHELL_STREAMS_LEND_H
+#define KITH_SHELL_STREAMS_LEND_H
+/*
+ * The purpose "data": another host reads the data folder of a slot here, by rsync (move.h is the other side). What is
+ * asked for is a service and a slot, never a path, and what runs for it is always the same command, as the folder's
+ * owner: so it reads nothing that the service itself could not.
+ */
+#include "daemon/transfer/stream_set.h"
+
+#define LEND_PURPOSE "data"
+
+struct lender;
+
+struct lender *lender_new(struct pollset *set, const char *data); /* borrows both */
+void lender_free(struct lender *l);                               /* after stream_set_free() */
+
+/* As struct stream_purpose wants it; `arg` is the lender. */
+int lender_take(void *arg, struct stream *s, const struct stream_call *call,
+                struct stream_user *ret, struct buf *why);
+
+#endif

@@ -1,0 +1,491 @@
+#include "daemon/transfer/move.h"
+
+#include "base/mem.h"
+#include "daemon/lineage.h"
+#include "daemon/transfer/folder.h"
+#include "daemon/transfer/lend.h"
+#include "daemon/transfer/program.h"
+#include "daemon/transfer/rsh_call.h"
+#include "os/clock.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include <bsd/sys/queue.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LOOK_US KITH_SEC /* at the disk's room, while something comes */
+#define VANISHED                                                                                   \
+    24 /* rsync's exit status: files went while it read, as they do below a service that runs */
+#define SHELL_PROGRAM_MAX (64u << 20)
+
+enum state { STATE_WAITS, STATE_COPIES, STATE_PAUSES, STATE_SYNCS, STATE_CLEANS };
+
+struct move {
+    TAILQ_ENTRY(move) others;
+    struct mover *all;
+    struct effect_move_data what; /* its texts are in mem */
+    struct arena mem;
+    struct folder folder;
+    enum state state;
+    struct program program; /* rsync, sync or rm */
+    int shell_fd; /* to rsync's remote shell, which ends when this is closed; -1: there is none */
+    struct pollset_item shell_item;
+    struct stream *stream;
+    struct buf why;             /* what the stream's end was; empty: well */
+    struct lineage_found found; /* in its place */
+    bool again;                 /* another try may do */
+    uint64_t bytes;
+    kith_time got_us; /* when the last byte came, or it began */
+    kith_time next_us, pause_us;
+};
+
+TAILQ_HEAD(move_list, move);
+
+struct mover {
+    const struct mover_config *config;
+    struct move_list list;
+    bool has_shell; /* remote_shell() has made its copy */
+};
+
+static void start_next(struct mover *all);
+
+/* ---- its end ---- */
+
+static void close_shell(struct move *m)
+{
+    pollset_remove(&m->shell_item);
+    if (m->shell_fd >= 0)
+        close(m->shell_fd);
+    m->shell_fd = -1;
+}
+
+static void stop(struct move *m)
+{
+    program_stop(&m->program);
+    if (m->stream)
+        stream_cut(m->stream, "it is not wanted any more");
+    close_shell(m);
+}
+
+static void drop(struct move *m)
+{
+    stop(m);
+    TAILQ_REMOVE(&m->all->list, m, others);
+    buf_deinit(&m->why);
+    arena_deinit(&m->mem);
+    mem_free(m);
+}
+
+/* `why` empty: the folder is here. */
+static void finish(struct move *m, const char *why)
+{
+    struct mover *all = m->all;
+    struct event_data_moved e = {.number = m->what.number,
+                                 .bytes = m->bytes,
+                                 .why = bytes_str(why),
+                                 .aside = m->found.aside};
+
+    if (m->what.pass == DATA_PASS_LIVE || m->what.pass == DATA_PASS_LAST)
+        all->config->moved(all->config->arg, &e);
+    drop(m);
+    start_next(all);
+}
+
+/* ---- what was brought is removed ---- */
+
+static void on_cleaned(void *arg, int status, const char *why)
+{
+    struct move *m = arg;
+    struct buf text = {0};
+
+    (void)status, (void)why;
+    rmdir(m->folder.incoming); /* in a folder that is not its owner's */
+    buf_append(&text, m->why.data, m->why.len);
+    finish(m, buf_cstr(&text));
+    buf_deinit(&text);
+}
+
+static void clean(struct move *m)
+{
+    struct program_plan plan = {
+        .uid = m->folder.uid,
+        .gid = m->folder.gid,
+        .argv = {"rm", "-rf", "--one-file-system", m->folder.incoming, NULL},
+        .ended = on_cleaned,
+        .arg = m};
+    struct buf why = {0};
+
+    m->state = STATE_CLEANS;
+    if (program_start(&m->program, m->all->config->set, &plan, &why) != 0)
+        on_cleaned(m, 1, NULL);
+    buf_deinit(&why);
+}
+
+/* ---- after the copying ---- */
+
+static void on_synced(void *arg, int status, const char *why)
+{
+    struct move *m = arg;
+    struct buf bad = {0};
+
+    if (status != 0)
+        buf_str(&bad, why);
+    else
+        (void)lineage_settle(m->folder.incoming, m->folder.place, &m->what.data, &m->found, &bad);
+    finish(m, buf_cstr(&bad));
+    buf_deinit(&bad);
+}
+
+/* The other host may drop its copy once it is told that this one is here. */
+static void sync_all(struct move *m)
+{
+    struct program_plan plan = {
+        .argv = {"sync", "-f", m->folder.incoming, NULL}, .ended = on_synced, .arg = m};
+    struct buf why = {0};
+
+    m->state = STATE_SYNCS;
+    if (program_start(&m->program, m->all->config->set, &plan, &why) != 0)
+        finish(m, buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+static void try_later(struct move *m)
+{
+    log_line(LOG_WARN_, "data of " BYTES_FMT "/" BYTES_FMT " from " BYTES_FMT ": %s; trying again",
+             BYTES_ARG(m->what.service), BYTES_ARG(m->what.slot), BYTES_ARG(m->what.uri),
+             buf_cstr(&m->why));
+    m->state = STATE_PAUSES;
+    m->next_us = clock_now_us() + m->pause_us;
+    m->pause_us = kith_time_min(2 * m->pause_us, MOVE_AGAIN_MAX_US);
+}
+
+/* rsync itself only knows that its connection ended. */
+static bool blames_the_way(const char *why)
+{
+    return strstr(why, "unexpectedly closed") || strstr(why, "Broken pipe") ||
+           strstr(why, "Connection reset");
+}
+
+static void on_copied(void *arg, int status, const char *why)
+{
+    struct move *m = arg;
+    bool live = m->what.pass == DATA_PASS_LIVE;
+
+    if (m->stream)
+        stream_cut(m->stream, "rsync has ended");
+    close_shell(m);
+    if (status == 0 || (status == VANISHED && live)) {
+        if (live)
+            finish(m, "");
+        else
+            sync_all(m);
+        return;
+    }
+    if (m->why.len > 0 && blames_the_way(why)) {
+        if (m->again && clock_now_us() < m->got_us + MOVE_PATIENCE_US) {
+            try_later(m);
+            return;
+        }
+    } else {
+        buf_reset(&m->why);
+        buf_str(&m->why, why);
+    }
+    if (strstr(why, "No space left"))
+        clean(m);
+    else
+        finish(m, buf_cstr(&m->why));
+}
+
+/* ---- rsync's remote shell ---- */
+
+static void on_stream_ended(void *arg, const struct stream_result *result)
+{
+    struct move *m = arg;
+
+    m->stream = NULL;
+    m->bytes += result->got;
+    if (result->got > 0) {
+        m->got_us = clock_now_us();
+        m->pause_us = MOVE_AGAIN_US;
+    }
+    buf_reset(&m->why);
+    buf_str(&m->why, result->why ? result->why : "");
+    m->again = result->again;
+    close_shell(m);
+}
+
+static void call(struct move *m, const char *argv, size_t len, const int fds[2])
+{
+    struct data_wanted wanted = {.service = m->what.service,
+                                 .slot = m->what.slot,
+                                 .abilities = rsh_call_abilities(argv, len)};
+    struct stream_user user = {
+        .from_fd = fds[0], .to_fd = fds[1], .ended = on_stream_ended, .arg = m};
+    struct buf header = {0};
+
+    data_wanted_encode(&header, &wanted);
+    struct stream_call c = {.node = m->what.from,
+                            .purpose = bytes_str(LEND_PURPOSE),
+                            .header = buf_bytes(&header),
+                            .rate = m->what.rate};
+
+    m->stream = stream_set_open(m->all->config->streams, &c, m->what.uri, &m->what.cluster, &user);
+    if (!m->stream) {
+        close(fds[0]);
+        close(fds[1]);
+        buf_str(&m->why, "this host has too many streams");
+        m->again = true;
+        close_shell(m);
+    }
+    buf_deinit(&header);
+}
+
+/* It hands its standard input and output over, with what it was called with (src/runner/rsh.h). */
+static void on_shell(void *arg)
+{
+    struct move *m = arg;
+    char argv[RSH_CALL_MAX + 1];
+    int fds[2];
+    size_t len = rsh_call_receive(m->shell_fd, argv, fds);
+
+    pollset_want(&m->shell_item, 0); /* it has no more to say */
+    if (len == 0)
+        close_shell(m);
+    else
+        call(m, argv, len, fds);
+}
+
+/* ---- copying ---- */
+
+/* Ends it when the disk has too little room left. */
+static bool is_too_much(struct move *m)
+{
+    uint64_t left;
+
+    if (!folder_is_tight(&m->folder, MOVE_RESERVE_SHARE, MOVE_RESERVE_MAX, &left))
+        return false;
+    stop(m);
+    buf_reset(&m->why);
+    buf_printf(&m->why,
+               "no space left for it: %llu MiB are free here, and this host needs them itself",
+               (unsigned long long)(left >> 20));
+    clean(m);
+    return true;
+}
+
+/* rsync runs as the service's user, who may not get to where kith-run lies, below /root for instance. It gets to the
+ * data folder, so a copy lies there, made again by each daemon that needs one. NULL: the reason is in *why. */
+static const char *remote_shell(struct move *m, struct buf *why)
+{
+    const struct mover_config *c = m->all->config;
+    char *path = arena_printf(&m->mem, "%s/rsh", c->data);
+    struct buf program = {0};
+
+    if (m->folder.uid == geteuid())
+        return c->kith_run;
+    if (m->all->has_shell)
+        return path;
+    int r = file_read(&program, c->kith_run, SHELL_PROGRAM_MAX);
+
+    if (r == 0)
+        r = file_write(path, buf_bytes(&program), 0755);
+    if (r == 0 && chmod(path, 0755) != 0) /* the umask is the daemon's */
+        r = -errno;
+    buf_deinit(&program);
+    m->all->has_shell = r == 0;
+    if (r != 0)
+        buf_printf(why, "cannot copy %s to %s: %s", c->kith_run, path,
+                   r < 0 ? strerror(-r) : "it is not there, or too large");
+    return r == 0 ? path : NULL;
+}
+
+static int start_rsync(struct move *m, int theirs, struct buf *why)
+{
+    const char *shell = remote_shell(m, why);
+
+    if (!shell)
+        return 1;
+    struct program_plan plan = {
+        .uid = m->folder.uid,
+        .gid = m->folder.gid,
+        .argv = {"rsync", "-aHAXS", "--inplace", "--delete", "-z",
+                 "--compress-choice=lz4", /* holes travel as zeros */
+                 "--modify-window=-1", /* by the nanosecond: a file may change twice in a second */
+                 "-e", arena_printf(&m->mem, "'%s' rsh", shell),
+                 "there:", arena_printf(&m->mem, "%s/", m->folder.incoming), NULL},
+        .hand_fd = theirs,
+        .ended = on_copied,
+        .arg = m};
+
+    return program_start(&m->program, m->all->config->set, &plan, why);
+}
+
+static void copy(struct move *m)
+{
+    int pair[2] = {-1, -1};
+    struct buf why = {0};
+
+    m->state = STATE_COPIES;
+    m->next_us = clock_now_us() + LOOK_US;
+    lineage_reuse(m->folder.place, m->folder.incoming, &m->what.data);
+    int bad = folder_make(&m->folder, &why);
+
+    if (!bad && is_too_much(m))
+        return;
+    if (!bad && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
+        buf_str(&why, "no more descriptors");
+        bad = 1;
+    }
+    if (!bad) {
+        m->shell_fd = pair[0];
+        pollset_add_fd(m->all->config->set, &m->shell_item, pair[0], on_shell, m);
+        bad = start_rsync(m, pair[1], &why);
+        close(pair[1]);
+    }
+    if (bad)
+        finish(m, buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+/* What is removed is not what was brought, but what lies here. */
+static void take_former(struct move *m)
+{
+    struct buf path = {0};
+
+    lineage_retire(&path, m->folder.place, &m->what.data);
+    m->folder.incoming = arena_str(&m->mem, buf_bytes(&path));
+    buf_deinit(&path);
+}
+
+/* Whoever owns it removes it: its service may be gone, and with it the name of its user. */
+static void take_owner(struct move *m)
+{
+    struct stat st;
+
+    if (lstat(m->folder.incoming, &st) == 0) {
+        m->folder.uid = st.st_uid;
+        m->folder.gid = st.st_gid;
+    }
+}
+
+static void start_next(struct mover *all)
+{
+    struct move *m, *next = NULL;
+    int active = 0;
+
+    TAILQ_FOREACH(m, &all->list, others)
+    {
+        active += m->state != STATE_WAITS;
+        if (!next && m->state == STATE_WAITS)
+            next = m;
+    }
+    if (!next || active >= MOVES_AT_ONCE)
+        return;
+    next->got_us = clock_now_us();
+    next->pause_us = MOVE_AGAIN_US;
+    if (next->what.pass == DATA_PASS_REMOVE)
+        take_former(next);
+    if (next->what.pass == DATA_PASS_GIVE_UP || next->what.pass == DATA_PASS_REMOVE) {
+        take_owner(next);
+        clean(next);
+    } else {
+        copy(next);
+    }
+}
+
+/* ---- what is asked for ---- */
+
+static struct move *find(const struct mover *all, const struct effect_move_data *e)
+{
+    struct move *m;
+
+    TAILQ_FOREACH(m, &all->list, others)
+    {
+        if (bytes_equal(m->what.service, e->service) && bytes_equal(m->what.slot, e->slot) &&
+            (m->what.pass == DATA_PASS_REMOVE) == (e->pass == DATA_PASS_REMOVE) &&
+            (e->pass != DATA_PASS_REMOVE || ulid_equal(&m->what.data, &e->data)))
+            return m;
+    }
+    return NULL;
+}
+
+void mover_effect(struct mover *all, const struct effect_move_data *e)
+{
+    const char *otherwise = all->config->default_user;
+    struct move *m = find(all, e);
+    struct buf why = {0};
+
+    if (m)
+        drop(m); /* the machine has thought of something else */
+    m = mem_alloc(sizeof(*m));
+    m->all = all;
+    m->shell_fd = -1;
+    m->what = *e;
+    m->what.service = arena_bytes(&m->mem, e->service);
+    m->what.slot = arena_bytes(&m->mem, e->slot);
+    m->what.uri = arena_bytes(&m->mem, e->uri);
+    m->what.user = (struct bytes){0}; /* see the folder */
+    TAILQ_INSERT_TAIL(&all->list, m, others);
+    const char *user = e->user.len > 0 ? arena_str(&m->mem, e->user) : otherwise ? otherwise : "";
+
+    if (folder_init(&m->folder, all->config->data, e->service, e->slot, user, &m->mem, &why) != 0)
+        finish(m, buf_cstr(&why));
+    else
+        start_next(all);
+    buf_deinit(&why);
+}
+
+/* ---- time ---- */
+
+void mover_time(struct mover *all, kith_time now_us)
+{
+    struct move *m;
+
+    TAILQ_FOREACH(m, &all->list, others)
+    {
+        if (now_us < m->next_us || (m->state != STATE_PAUSES && m->state != STATE_COPIES))
+            continue;
+        m->next_us = now_us + LOOK_US;
+        if (m->state == STATE_PAUSES)
+            copy(m);
+        else
+            (void)is_too_much(m);
+        return; /* it, or others, may be no more; those that are due have the next turn */
+    }
+}
+
+kith_time mover_deadline(const struct mover *all)
+{
+    kith_time at_us = KITH_NEVER;
+    const struct move *m;
+
+    TAILQ_FOREACH(m, &all->list, others)
+    {
+        if (m->state == STATE_COPIES || m->state == STATE_PAUSES)
+            at_us = kith_time_min(at_us, m->next_us);
+    }
+    return at_us;
+}
+
+struct mover *mover_new(const struct mover_config *c)
+{
+    struct mover *all = mem_alloc(sizeof(*all));
+
+    all->config = c;
+    TAILQ_INIT(&all->list);
+    return all;
+}
+
+void mover_free(struct mover *all)
+{
+    struct move *m, *next;
+
+    TAILQ_FOREACH_SAFE(m, &all->list, others, next)
+    drop(m);
+    mem_free(all);
+}

@@ -1,0 +1,35 @@
+#include "daemon/transfer/rsh_call.h"
+
+#include <string.h>
+#include <sys/socket.h>
+
+size_t rsh_call_receive(int from, char argv[RSH_CALL_MAX + 1], int ret_fds[2])
+{
+    union {
+        struct cmsghdr head;
+        char room[CMSG_SPACE(2 * sizeof(int))];
+    } control = {0};
+    struct iovec text = {argv, RSH_CALL_MAX};
+    struct msghdr msg = {.msg_iov = &text,
+                         .msg_iovlen = 1,
+                         .msg_control = &control,
+                         .msg_controllen = sizeof(control)};
+    ssize_t len = recvmsg(from, &msg, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+
+    if (len <= 0 || msg.msg_controllen < sizeof(control.room))
+        return 0;
+    argv[len] = '\0';
+    memcpy(ret_fds, CMSG_DATA(&control.head), 2 * sizeof(int));
+    return (size_t)len;
+}
+
+struct bytes rsh_call_abilities(const char *argv, size_t len)
+{
+    for (size_t at = 0; at < len; at += strlen(argv + at) + 1) {
+        const char *e = strstr(argv + at, "e.");
+
+        if (argv[at] == '-' && argv[at + 1] != '-' && e)
+            return bytes_str(e + 2);
+    }
+    return (struct bytes){0};
+}

@@ -1,0 +1,123 @@
+#include "daemon/transfer/stream_actor.h"
+
+#include "base/mem.h"
+#include "daemon/actor_message.h"
+#include "daemon/transfer/lend.h"
+#include "daemon/transfer/move.h"
+#include "os/clock.h"
+#include "pki/keys.h"
+
+struct stream_actor {
+    const struct stream_actor_config *config;
+    void *context;
+    struct curve keys;
+    struct ulid self, boot;
+    zsock_t *pipe;
+    struct pollset set;
+    struct pollset_item jobs;
+    struct lender *lender;
+    struct stream_purpose purpose;
+    struct stream_set_config stream_set_config;
+    struct stream_set *streams;
+    struct mover_config mover_config;
+    struct mover *mover;
+};
+
+static void on_moved(void *arg, const struct event_data_moved *e)
+{
+    struct stream_actor *c = arg;
+    struct report *r = report_new(EVENT_DATA_MOVED);
+
+    r->event.data_moved = *e;
+    r->event.data_moved.why = arena_bytes(&r->mem, e->why);
+    mail_send(c->pipe, r);
+}
+
+static void on_job(struct stream_actor *c, const struct effect *e)
+{
+    if (e->kind == EFFECT_STREAM) {
+        stream_set_effect(c->streams, &e->stream);
+    } else if (e->kind == EFFECT_MOVE_DATA) {
+        mover_effect(c->mover, &e->move_data);
+    } else if (e->kind == EFFECT_RING) {
+        c->keys.ring_public = e->ring.ring_public;
+        c->keys.ring_secret = e->ring.ring_secret;
+    }
+}
+
+static void open_all(struct stream_actor *c)
+{
+    const struct stream_actor_config *config = c->config;
+
+    pollset_init(&c->set);
+    pollset_add(&c->set, &c->jobs, zsock_resolve(c->pipe), /* tell= */ NULL, /* arg= */ NULL);
+    c->lender = lender_new(&c->set, config->data);
+    c->purpose =
+        (struct stream_purpose){.name = LEND_PURPOSE, .take = lender_take, .arg = c->lender};
+    c->stream_set_config = (struct stream_set_config){.set = &c->set,
+                                                      .self = c->self,
+                                                      .boot = c->boot,
+                                                      .keys = &c->keys,
+                                                      .context = c->context,
+                                                      .purposes = &c->purpose,
+                                                      .purposes_n = 1,
+                                                      .rate = config->rate};
+    c->streams = stream_set_new(&c->stream_set_config);
+    c->mover_config = (struct mover_config){.set = &c->set,
+                                            .streams = c->streams,
+                                            .data = config->data,
+                                            .kith_run = config->kith_run,
+                                            .default_user = config->default_user,
+                                            .moved = on_moved,
+                                            .arg = c};
+    c->mover = mover_new(&c->mover_config);
+}
+
+static void close_all(struct stream_actor *c)
+{
+    mover_free(c->mover);
+    stream_set_free(c->streams);
+    lender_free(c->lender);
+    pollset_remove(&c->jobs);
+    pollset_deinit(&c->set);
+    keys_wipe(&c->keys, sizeof(c->keys));
+}
+
+static void turn(struct stream_actor *c, bool *ret_end)
+{
+    pollset_wait(&c->set, kith_time_min(stream_set_deadline(c->streams), mover_deadline(c->mover)));
+    if (pollset_ready(&c->jobs)) {
+        for (struct job *j; (j = mail_receive(c->pipe, ret_end));) {
+            on_job(c, &j->effects.items[0]);
+            job_free(j);
+        }
+    }
+    stream_set_time(c->streams, clock_now_us());
+    mover_time(c->mover, clock_now_us());
+}
+
+static void actor(zsock_t *pipe, void *arg)
+{
+    struct stream_actor *c = arg;
+    bool end = false;
+
+    c->pipe = pipe;
+    open_all(c);
+    zsock_signal(pipe, 0);
+    while (!end)
+        turn(c, &end);
+    close_all(c);
+    mail_end(pipe);
+    mem_free(c);
+}
+
+zactor_t *stream_actor_new(const struct stream_actor_config *config, void *context,
+                           const struct curve *keys, const struct ulid *self,
+                           const struct ulid *boot)
+{
+    struct stream_actor *c = mem_alloc(sizeof(*c));
+
+    *c = (struct stream_actor){
+        .config = config, .context = context, .keys = *keys, .self = *self, .boot = *boot};
+    return zactor_new(actor, c);
+}

@@ -1,0 +1,176 @@
+#include "image/image_artifact.h"
+
+#include "base/relpath.h"
+#include "os/curl_calls.h"
+#include "runtime/images.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define REDIRECTS_MAX 10L
+#define CONNECT_S     30L
+
+/* ---- names ---- */
+
+/* artifact:SUM:URL */
+static struct bytes sum_of(struct bytes reference)
+{
+    return bytes_of(reference.data + strlen(IMAGES_ARTIFACT), IMAGES_SUM_DIGITS);
+}
+
+static struct bytes url_of(struct bytes reference)
+{
+    size_t begin = strlen(IMAGES_ARTIFACT) + IMAGES_SUM_DIGITS + 1;
+    return bytes_of(reference.data + begin, reference.len - begin);
+}
+
+/* The last name of its path. */
+static const char *name_of(struct fetch *f, struct bytes url)
+{
+    char *text = arena_str(&f->mem, url);
+    text[strcspn(text, "?#")] = '\0';
+    const char *slash = strrchr(text, '/');
+    const char *name = slash != NULL ? slash + 1 : text;
+    return relpath_ok(bytes_str(name)) ? name : "artifact";
+}
+
+static bool ends(const char *name, const char *const *endings)
+{
+    size_t len = strlen(name);
+    for (; *endings != NULL; endings++)
+        if (len > strlen(*endings) && strcmp(name + len - strlen(*endings), *endings) == 0)
+            return true;
+    return false;
+}
+
+/* ---- getting it ---- */
+
+static int judge(CURLcode code, long status)
+{
+    switch (code) {
+    case CURLE_OK:
+        return 0;
+    case CURLE_COULDNT_RESOLVE_HOST:
+    case CURLE_COULDNT_CONNECT:
+    case CURLE_OPERATION_TIMEDOUT:
+    case CURLE_GOT_NOTHING:
+    case CURLE_SEND_ERROR:
+    case CURLE_RECV_ERROR:
+    case CURLE_PARTIAL_FILE:
+        return FETCH_LATER;
+    case CURLE_HTTP_RETURNED_ERROR:
+        return status == 408 || status == 429 || status >= 500 ? FETCH_LATER : 1;
+    case CURLE_FILE_COULDNT_READ_FILE:
+    case CURLE_WRITE_ERROR:
+        return FETCH_ELSEWHERE;
+    default:
+        return 1;
+    }
+}
+
+int artifact_get(const char *url, const char *file)
+{
+    char why[CURL_ERROR_SIZE] = "";
+    struct curl_easy_calls c;
+    long status = 0;
+    if (!curl_calls_load(&c)) {
+        fputs("libcurl.so.4 cannot be loaded: install libcurl4\n", stderr);
+        return FETCH_ELSEWHERE;
+    }
+    FILE *out = fopen(file, "we");
+    if (out == NULL) {
+        fprintf(stderr, "%s: %s\n", file, strerror(errno));
+        return FETCH_ELSEWHERE;
+    }
+    CURL *easy = c.init();
+    c.set(easy, CURLOPT_URL, url);
+    c.set(easy, CURLOPT_ERRORBUFFER, why);
+    c.set(easy, CURLOPT_WRITEDATA, out);
+    c.set(easy, CURLOPT_FAILONERROR, 1L);
+    c.set(easy, CURLOPT_FOLLOWLOCATION, 1L);
+    c.set(easy, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
+    c.set(easy, CURLOPT_PROTOCOLS_STR, "http,https,file");
+    c.set(easy, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
+    c.set(easy, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
+    c.set(easy, CURLOPT_USERAGENT, "kith");
+    CURLcode code = c.perform(easy);
+    c.get(easy, CURLINFO_RESPONSE_CODE, &status);
+    if (fclose(out) != 0 && code == CURLE_OK)
+        code = CURLE_WRITE_ERROR;
+    if (code != CURLE_OK)
+        fprintf(stderr, "%s\n", why[0] != '\0' ? why : c.text(code));
+    c.cleanup(easy);
+    c.end();
+    return judge(code, status);
+}
+
+/* ---- taking it ---- */
+
+/* Whether it is what the service file means. */
+static int check(struct fetch *f, const char *file)
+{
+    crypto_hash_sha256_state state;
+    unsigned char sum[crypto_hash_sha256_BYTES], chunk[64 << 10];
+    char text[2 * sizeof sum + 1];
+    FILE *in = fopen(file, "re");
+    size_t got;
+    crypto_hash_sha256_init(&state);
+    while (in != NULL && (got = fread(chunk, 1, sizeof chunk, in)) > 0)
+        crypto_hash_sha256_update(&state, chunk, got);
+    if (in == NULL || ferror(in)) {
+        fetch_say("cannot read %s: %s", file, strerror(errno));
+        return FETCH_HOST;
+    }
+    fclose(in);
+    crypto_hash_sha256_final(&state, sum);
+    sodium_bin2hex(text, sizeof text, sum, sizeof sum);
+    if (bytes_equal_str(sum_of(f->reference), text))
+        return FETCH_DONE;
+    fetch_say("%s is not what artifact.sha256 says: its sum is %s", f->what, text);
+    return FETCH_WRONG;
+}
+
+/* GNU tar finds out how it is packed, and lets no member leave the folder. */
+static int unpack(struct fetch *f, const char *file, const char *name)
+{
+    static const char *const tars[] = {".tar",     ".tar.gz",  ".tgz",  ".tar.xz", ".txz",
+                                       ".tar.zst", ".tar.bz2", ".tbz2", NULL};
+    static const char *const zips[] = {".zip", NULL};
+    const char *const tar[] = {
+        "tar",         "--extract", "--no-same-owner", "--no-same-permissions",
+        "--directory", f->root,     "--file",          file,
+        NULL};
+    const char *const zip[] = {"unzip", "-q", "-o", file, "-d", f->root, NULL};
+    if (ends(name, tars))
+        return fetch_step(
+            f, "unpacks",
+            &(struct tool){.argv = tar, .folder = f->fresh, .remark = "Removing leading"});
+    if (ends(name, zips))
+        return fetch_step(
+            f, "unpacks",
+            &(struct tool){.argv = zip, .folder = f->fresh, .remark = "Removing leading"});
+    const char *to = arena_printf(&f->mem, "%s/%s", f->root, name);
+    if (chmod(file, 0755) == 0 && rename(file, to) == 0)
+        return FETCH_DONE;
+    fetch_say("cannot keep %s: %s", f->what, strerror(errno));
+    return FETCH_HOST;
+}
+
+int artifact_bring(struct fetch *f)
+{
+    struct bytes url = url_of(f->reference);
+    const char *name = name_of(f, url), *file = arena_printf(&f->mem, "%s/file", f->layout);
+    const char *const get[] = {"/proc/self/exe", "get", arena_str(&f->mem, url), file, NULL};
+    if ((mkdir(f->layout, 0700) != 0 && errno != EEXIST) || mkdir(f->root, 0755) != 0) {
+        fetch_say("cannot write %s: %s", f->fresh, strerror(errno));
+        return FETCH_HOST;
+    }
+    int rc = fetch_patiently(f, &(struct tool){.argv = get, .folder = f->fresh});
+    if (rc == FETCH_DONE)
+        rc = check(f, file);
+    return rc == FETCH_DONE ? unpack(f, file, name) : rc;
+}

@@ -1,0 +1,45 @@
+#ifndef KITH_CMD_IMAGE_FETCH_H
+#define KITH_CMD_IMAGE_FETCH_H
+/*
+ * What bringing an image and bringing an artifact have in common: steps that a program does, what is said of them, and
+ * what follows when they fail.
+ */
+#include "base/arena.h"
+#include "image/image_tool.h"
+
+#include <limits.h>
+
+enum { FETCH_DONE, FETCH_WRONG, FETCH_HOST }; /* exit status of kith-image */
+
+/* Exit status of a program that knows better than its words: it may go well later, or on another host. */
+enum { FETCH_LATER = 75, FETCH_ELSEWHERE = 71 };
+
+#define FETCH_PATIENCE_US (2 * KITH_MIN) /* with one that does not answer, or sends nothing */
+
+struct fetch {
+    const char *store;
+    struct bytes reference;
+    const char *what; /* for people: "image nginx:1.25", */
+    const char *able; /* and what a host could do if it had the programs: "run containers" */
+    uint64_t most_bytes;
+    /* The folder that is filled; what comes packed is in `layout`, and is unpacked into `root`. */
+    char fresh[PATH_MAX], layout[PATH_MAX + 16], root[PATH_MAX + 16];
+    const char *doing;
+    struct arena mem;
+};
+
+/* A line for kith-run. */
+void fetch_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* Runs t, whose `folder` it fills. `doing` is what people read: "unpacks". Says what went wrong. */
+int fetch_step(struct fetch *f, const char *doing, struct tool *t);
+/* The same, and again while what goes wrong may pass. */
+int fetch_patiently(struct fetch *f, struct tool *t);
+
+/* It is larger than what is fetched: so it is said, and for a while it is not tried again. */
+bool fetch_was_refused(struct fetch *f);
+int fetch_refuse(const struct fetch *f);
+
+void fetch_remove(const char *path);
+
+#endif

@@ -1,0 +1,183 @@
+#include "image/image_tool.h"
+
+#include "os/clock.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define LOOK_MS    250 /* how often the folder is measured, at most; */
+#define LOOK_SHARE 10  /* and for one part in so many of the time */
+#define NO_PROGRAM 127
+
+/* ---- the folder ---- */
+
+static uint64_t counted; /* nftw() hands nothing on */
+
+static int count(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+    (void)path;
+    (void)type;
+    (void)at;
+    /* Not by blocks: of what is just going to the disk some are not counted. */
+    if (S_ISREG(st->st_mode) && st->st_nlink > 0)
+        counted += (uint64_t)st->st_size / st->st_nlink;
+    return 0;
+}
+
+static uint64_t folder_bytes(const char *folder)
+{
+    counted = 0;
+    nftw(folder, count, 32, FTW_PHYS | FTW_MOUNT);
+    return counted;
+}
+
+static bool is_tight(const char *folder)
+{
+    struct statvfs s;
+    if (statvfs(folder, &s) != 0)
+        return false;
+    uint64_t reserve = (uint64_t)s.f_blocks * s.f_frsize / TOOL_RESERVE_SHARE;
+    if (reserve > TOOL_RESERVE_MAX)
+        reserve = TOOL_RESERVE_MAX;
+    return (uint64_t)s.f_bavail * s.f_frsize < reserve;
+}
+
+/* ---- the program ---- */
+
+static _Noreturn void become(const struct tool *t, int said, pid_t parent)
+{
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != parent)
+        _exit(1);
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    dup2(null, 0);
+    dup2(null, 1);
+    dup2(said, 2);
+    execvp(t->argv[0], (char *const *)t->argv);
+    _exit(NO_PROGRAM);
+}
+
+struct reader {
+    int fd;
+    char line[TOOL_SAID_MAX];
+    size_t len;
+};
+
+static void end_line(struct tool *t, struct reader *r)
+{
+    r->line[r->len] = '\0';
+    if (r->len > 0) {
+        if (t->remark == NULL || (t->said[0] == '\0' && strstr(r->line, t->remark) == NULL))
+            memcpy(t->said, r->line, r->len + 1);
+        t->tell(t->arg, r->line, t->bytes);
+    }
+    r->len = 0;
+}
+
+/* False: it writes no more. */
+static bool read_lines(struct tool *t, struct reader *r)
+{
+    char chunk[512];
+    ssize_t got = read(r->fd, chunk, sizeof chunk);
+    if (got < 0)
+        return errno == EINTR || errno == EAGAIN;
+    for (ssize_t i = 0; i < got; i++) {
+        if (chunk[i] == '\n')
+            end_line(t, r);
+        else if (r->len + 1 < sizeof r->line)
+            r->line[r->len++] = chunk[i];
+    }
+    if (got == 0)
+        end_line(t, r);
+    return got > 0;
+}
+
+struct look {
+    kith_time next_us, told_us, moved_us;
+};
+
+/* What is wrong with the folder, or TOOL_DONE. */
+static enum tool_end look_at(struct tool *t, struct look *l)
+{
+    kith_time now_us = clock_now_us();
+    if (t->folder == NULL || now_us < l->next_us)
+        return TOOL_DONE;
+    uint64_t bytes = folder_bytes(t->folder);
+    kith_time then_us = clock_now_us();
+    l->next_us = then_us + LOOK_SHARE * (then_us - now_us);
+    if (l->next_us < then_us + LOOK_MS * KITH_MS)
+        l->next_us = then_us + LOOK_MS * KITH_MS;
+    if (bytes != t->bytes)
+        l->moved_us = then_us;
+    t->bytes = bytes;
+    if (then_us >= l->told_us + KITH_SEC) {
+        l->told_us = then_us;
+        t->tell(t->arg, NULL, bytes);
+    }
+    if (t->most_bytes > 0 && bytes > t->most_bytes)
+        return TOOL_LARGE;
+    if (t->still_us > 0 && then_us > l->moved_us + t->still_us)
+        return TOOL_STILL;
+    return is_tight(t->folder) ? TOOL_TIGHT : TOOL_DONE;
+}
+
+static enum tool_end await(struct tool *t, struct reader *r, pid_t pid)
+{
+    struct look look = {.moved_us = clock_now_us(), .told_us = clock_now_us()};
+    enum tool_end end = TOOL_DONE;
+    int status = 0;
+    while (end == TOOL_DONE) {
+        struct pollfd fd = {.fd = r->fd, .events = POLLIN};
+        if (poll(&fd, 1, LOOK_MS) > 0 && !read_lines(t, r))
+            break;
+        end = look_at(t, &look);
+    }
+    if (end != TOOL_DONE)
+        kill(pid, SIGKILL);
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        ;
+    look.next_us = 0;
+    if (end == TOOL_DONE) /* what it wrote last counts, too */
+        end = look_at(t, &look);
+    t->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    if (end != TOOL_DONE)
+        return end;
+    if (WIFEXITED(status) && WEXITSTATUS(status) == NO_PROGRAM)
+        return TOOL_MISSING;
+    return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? TOOL_DONE : TOOL_FAILED;
+}
+
+enum tool_end tool_run(struct tool *t)
+{
+    int said[2];
+    t->said[0] = '\0';
+    if (pipe2(said, O_CLOEXEC) < 0) {
+        snprintf(t->said, sizeof t->said, "no pipe: %s", strerror(errno));
+        return TOOL_FAILED;
+    }
+    pid_t parent = getpid(), pid = fork();
+    if (pid == 0)
+        become(t, said[1], parent);
+    close(said[1]);
+    struct reader reader = {.fd = said[0]};
+    enum tool_end end = TOOL_FAILED;
+    if (pid > 0)
+        end = await(t, &reader, pid);
+    else
+        snprintf(t->said, sizeof t->said, "cannot fork: %s", strerror(errno));
+    close(said[0]);
+    return end;
+}

@@ -1,0 +1,24 @@
+#ifndef KITH_CALLS_SCHEMA_HAD_H
+#define KITH_CALLS_SCHEMA_HAD_H
+/*
+ * What the old version of a schema says of one value, all at once: its rules, those that it refers to, and those of
+ * allOf. For schema_change.c alone. To know less of it than there is makes a proof fail, never wrong.
+ */
+#include "jsonschema/schema_parts.h"
+
+#define SCHEMA_HAD 16
+
+struct schema_had {
+    const json_t *all[SCHEMA_HAD];
+    size_t n;
+    unsigned split; /* bits: whose anyOf or oneOf was taken apart */
+    bool nothing;   /* it allows no value at all */
+};
+
+void schema_had_add(const struct json_schema *old, struct schema_had *h, const json_t *part);
+
+/* Whether it sees to a rule of the new one that looks at no other schema. */
+bool schema_had_rule(const struct schema_had *h, const struct schema_node *node,
+                     const struct schema_rule *r);
+
+#endif

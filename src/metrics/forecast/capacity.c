@@ -1,0 +1,221 @@
+#include "metrics/forecast/capacity.h"
+
+#include "base/mem.h"
+#include "metrics/store/figure.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ROOM  1.15 /* over what was used */
+#define DAY   24u
+#define WEEK  (7 * DAY)
+#define BAND  1.28 /* deviations: 8 of 10 values lie within */
+#define LEAST (2 * WEEK)
+
+/* ---- what it needs ---- */
+
+static int by_size(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+
+    return x < y ? -1 : x > y;
+}
+
+/* Those that were measured; *ret_n of them, on the heap. */
+static double *known_of(const uint64_t *values, size_t n, size_t *ret_n)
+{
+    double *ret = mem_alloc((n + 1) * sizeof(*ret));
+
+    *ret_n = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (values[i] != FIGURE_NONE)
+            ret[(*ret_n)++] = (double)values[i];
+    }
+    return ret;
+}
+
+static uint64_t quantile(const uint64_t *values, size_t n, double part)
+{
+    size_t known;
+    double *sorted = known_of(values, n, &known);
+    uint64_t ret = FIGURE_NONE;
+
+    if (known >= CAPACITY_LEAST) {
+        qsort(sorted, known, sizeof(*sorted), by_size);
+        ret = (uint64_t)(ROOM * sorted[(size_t)(part * (double)(known - 1))] + .5);
+    }
+    mem_free(sorted);
+    return ret;
+}
+
+uint64_t capacity_processors(const uint64_t *used, size_t n)
+{
+    return quantile(used, n, .95);
+}
+
+uint64_t capacity_memory(const uint64_t *used, size_t n)
+{
+    return quantile(used, n, 1);
+}
+
+/* ---- disks ---- */
+
+struct growth { /* a day */
+    double mean, deviation;
+    double days;
+};
+
+/* Days that follow each other belong together: their deviation counts for more. */
+static struct growth growth_of(const double *free_bytes, size_t n)
+{
+    struct growth g = {.days = (double)(n - 1)};
+    double squares = 0, products = 0, before = 0;
+
+    g.mean = (free_bytes[0] - free_bytes[n - 1]) / g.days;
+    for (size_t i = 1; i < n; i++) {
+        double off = free_bytes[i - 1] - free_bytes[i] - g.mean;
+
+        squares += off * off;
+        products += off * before;
+        before = off;
+    }
+    double alike = squares > 0 ? products / squares : 0;
+
+    alike = fmin(.8, fmax(0, alike));
+    g.deviation = sqrt(squares / g.days) * sqrt((1 + alike) / (1 - alike));
+    return g;
+}
+
+/* The first day on which so much is written, at `side` deviations from the mean. */
+static uint32_t day_of(const struct growth *g, double left, double side)
+{
+    double low = 0, high = CAPACITY_DAYS_MOST;
+
+    for (int i = 0; i < 40; i++) {
+        double day = (low + high) / 2;
+
+        if (g->mean * day + side * g->deviation * sqrt(day + day * day / g->days) < left)
+            low = day;
+        else
+            high = day;
+    }
+    return (uint32_t)(high + .5);
+}
+
+bool capacity_full_in(const uint64_t *free_bytes, size_t days, struct capacity_full *ret)
+{
+    size_t n;
+    double *known = known_of(free_bytes, days, &n);
+    bool enough = n > CAPACITY_DAYS;
+
+    if (enough) {
+        struct growth g = growth_of(known, n);
+
+        *ret = (struct capacity_full){day_of(&g, known[n - 1], BAND), day_of(&g, known[n - 1], 0),
+                                      day_of(&g, known[n - 1], -BAND)};
+    }
+    mem_free(known);
+    return enough;
+}
+
+/* ---- what its course is like ---- */
+
+static double mean_of(const double *y, size_t n)
+{
+    double sum = 0;
+
+    for (size_t i = 0; i < n; i++)
+        sum += y[i];
+    return sum / (double)n;
+}
+
+/* How alike values are that lie so far apart: 0 for not at all, 1 for the same course. */
+static double alike_after(const double *y, size_t n, size_t apart)
+{
+    double mean = mean_of(y, n), all = 1e-9, together = 0;
+
+    for (size_t i = 0; i < n; i++)
+        all += (y[i] - mean) * (y[i] - mean);
+    for (size_t i = apart; i < n; i++)
+        together += (y[i] - mean) * (y[i - apart] - mean);
+    return together / (double)(n - apart) / (all / (double)n);
+}
+
+/* Nearly every later day is above an earlier one, or below; and it matters. */
+static bool is_growing(const double *y, size_t n, double *ret_slope)
+{
+    size_t days = n / DAY, pairs = 0;
+    double *slopes = mem_alloc(days * days * sizeof(*slopes)), above = 0;
+
+    for (size_t i = 0; i < days; i++) {
+        for (size_t k = i + 1; k < days; k++) {
+            double rise = mean_of(y + k * DAY, DAY) - mean_of(y + i * DAY, DAY);
+
+            slopes[pairs++] = rise / (double)(k - i);
+            above += rise > 0 ? 1 : rise < 0 ? -1 : 0;
+        }
+    }
+    qsort(slopes, pairs, sizeof(*slopes), by_size);
+    *ret_slope = slopes[pairs / 2] / DAY;
+    mem_free(slopes);
+    return fabs(above) >= .5 * (double)pairs &&
+           fabs(*ret_slope * (double)n) >= .2 * fabs(mean_of(y, n));
+}
+
+static void clip(double *y, size_t n, double *sorted)
+{
+    memcpy(sorted, y, n * sizeof(*y));
+    qsort(sorted, n, sizeof(*sorted), by_size);
+    for (size_t i = 0; i < n; i++)
+        y[i] = fmin(sorted[n * 99 / 100], fmax(sorted[n / 100], y[i]));
+}
+
+static enum capacity_kind judge(double *y, size_t n, double *sorted)
+{
+    double slope, mean = mean_of(y, n), squares = 0;
+    bool growing;
+
+    clip(y, n, sorted);
+    growing = is_growing(y, n, &slope);
+    for (size_t i = 0; i < n; i++)
+        y[i] -= slope * (double)i;
+    double level = mean_of(y, n);
+
+    for (size_t i = 0; i < n; i++)
+        squares += (y[i] - level) * (y[i] - level);
+    double varies = mean > 0 ? sqrt(squares / (double)n) / mean : 0;
+    double week = alike_after(y, n, WEEK), day = alike_after(y, n, DAY);
+
+    if (varies < .1 && !growing)
+        return CAPACITY_STEADY;
+    if (week >= .4 && week >= day + .1)
+        return CAPACITY_WEEKLY;
+    if (day >= .3 && day > alike_after(y, n, DAY / 2) + .05)
+        return CAPACITY_DAILY;
+    if (growing)
+        return CAPACITY_GROWING;
+    if (varies < .25)
+        return CAPACITY_STEADY;
+    return sorted[n * 99 / 100] > 3 * sorted[n / 2] || varies >= .5 ? CAPACITY_BURSTY
+                                                                    : CAPACITY_IRREGULAR;
+}
+
+enum capacity_kind capacity_kind(const uint64_t *hours, size_t n)
+{
+    size_t known;
+    double *y = known_of(hours, n, &known), *sorted = mem_alloc((known + 1) * sizeof(*sorted));
+    enum capacity_kind ret = known < LEAST ? CAPACITY_UNKNOWN : judge(y, known, sorted);
+
+    mem_free(y);
+    mem_free(sorted);
+    return ret;
+}
+
+const char *capacity_kind_name(enum capacity_kind kind)
+{
+    static const char *const names[] = {"new",     "steady", "daily",    "weekly",
+                                        "growing", "bursty", "irregular"};
+
+    return names[kind];
+}

@@ -1,0 +1,163 @@
+#include "metrics/forecast/hours.h"
+#include "metrics/forecast/ridge.h"
+
+#include <math.h>
+#include <string.h>
+
+#define WEEK 168
+
+struct model {
+    size_t lags_n;
+    size_t lags[RIDGE_MAX - 1];
+    double first[RIDGE_MAX - 1]; /* what their weights are drawn towards */
+    double pull;
+};
+
+static const struct model weekly = {
+    .lags_n = 13,
+    .lags = {1, 2, 3, 23, 24, 25, 26, 48, 72, 167, 168, 169, 170},
+    .first = {.8, 0, 0, 0, 1, -.8},
+    .pull = 1,
+};
+static const struct model daily = {
+    .lags_n = 8,
+    .lags = {1, 2, 3, 23, 24, 25, 26, 48},
+    .first = {.8, 0, 0, 0, 1, -.8},
+    .pull = 3,
+};
+
+struct scaled { /* mean 0 and spread 1, and what comes after */
+    double z[HOURS_MOST + HOURS_AHEAD];
+    size_t n;
+    bool logs; /* all were positive: what grows, grows by a share */
+    double mean, spread, least, most;
+};
+
+typedef double two __attribute__((vector_size(16)));
+
+static two load(const double *at)
+{
+    two ret;
+
+    memcpy(&ret, at, sizeof(ret));
+    return ret;
+}
+
+/* In four sums side by side: a processor adds to them at once. */
+static double product(const double *a, const double *b, size_t n)
+{
+    two low = {0}, high = {0};
+    size_t i = 0;
+
+    for (; i + 4 <= n; i += 4) {
+        low += load(a + i) * load(b + i);
+        high += load(a + i + 2) * load(b + i + 2);
+    }
+    for (; i < n; i++)
+        low[0] += a[i] * b[i];
+    return low[0] + low[1] + high[0] + high[1];
+}
+
+static void scale(struct scaled *s, const double *means, size_t n)
+{
+    double sum = 0;
+
+    *s = (struct scaled){.n = n, .logs = true, .least = HUGE_VAL, .most = -HUGE_VAL};
+    for (size_t i = 0; i < n; i++)
+        s->logs = s->logs && means[i] > 0;
+    for (size_t i = 0; i < n; i++) {
+        s->z[i] = s->logs ? log(means[i]) : means[i];
+        sum += s->z[i];
+    }
+    s->mean = sum / (double)n;
+    for (size_t i = 0; i < n; i++)
+        s->z[i] -= s->mean;
+    s->spread = sqrt(product(s->z, s->z, n) / (double)n) + 1e-9;
+    double share = 1 / s->spread;
+
+    for (size_t i = 0; i < n; i++) {
+        s->z[i] *= share;
+        s->least = s->z[i] < s->least ? s->z[i] : s->least; /* fmin() is a call for each */
+        s->most = s->z[i] > s->most ? s->z[i] : s->most;
+    }
+}
+
+/* Of two columns that follow the two before by one hour: all but the ends is the same sum. */
+static double moved_on(double before, const double *a, const double *b, size_t rows)
+{
+    return before + a[0] * b[0] - a[rows] * b[rows];
+}
+
+static bool follows(const struct model *m, size_t column)
+{
+    return column > 1 && m->lags[column - 1] == m->lags[column - 2] + 1;
+}
+
+/* The columns are the series itself, moved by each lag: no row is ever made. The first one is all 1. */
+static void fit(const struct model *m, const struct scaled *s, double *ret_b)
+{
+    double a[RIDGE_CELLS(RIDGE_MAX)], c[RIDGE_MAX], rest[HOURS_MOST], ones[HOURS_MOST];
+    const double *columns[RIDGE_MAX] = {ones};
+    size_t begin = m->lags[m->lags_n - 1], rows = s->n - begin, n = m->lags_n + 1;
+    double *cell = a;
+
+    for (size_t i = 0; i < rows; i++) {
+        ones[i] = 1;
+        rest[i] = s->z[begin + i];
+    }
+    ones[rows] = 1; /* as moved_on() looks at it */
+    for (size_t k = 1; k < n; k++) {
+        columns[k] = s->z + begin - m->lags[k - 1];
+        for (size_t i = 0; i < rows && m->first[k - 1] != 0; i++)
+            rest[i] -= m->first[k - 1] * columns[k][i];
+    }
+    for (size_t i = 0; i < n; i++) {
+        for (size_t k = 0; k <= i; k++, cell++) {
+            size_t before = k ? k - 1 : 0; /* the first column moved on is itself */
+
+            *cell = follows(m, i) && (!k || follows(m, k))
+                        ? moved_on(a[RIDGE_CELLS(i - 1) + before], columns[i], columns[k], rows)
+                        : product(columns[i], columns[k], rows);
+        }
+        c[i] = product(columns[i], rest, rows);
+    }
+    ridge_solve(a, c, (unsigned)n, m->pull, ret_b);
+}
+
+/* Each hour from those before, which may be expected ones themselves: never far from what there has been. */
+static void go_on(const struct model *m, struct scaled *s, const double *b, double *ret_next)
+{
+    for (size_t h = 0; h < HOURS_AHEAD; h++) {
+        double sum = b[0];
+
+        for (size_t k = 0; k < m->lags_n; k++)
+            sum += (b[k + 1] + m->first[k]) * s->z[s->n + h - m->lags[k]];
+        sum = fmin(s->most + .5, fmax(s->least - .5, sum));
+        s->z[s->n + h] = sum;
+        sum = sum * s->spread + s->mean;
+        ret_next[h] = s->logs ? exp(sum) : sum;
+    }
+}
+
+bool hours_forecast(const double *means, size_t n, double ret_next[HOURS_AHEAD])
+{
+    const struct model *m = n >= (size_t)2 * WEEK ? &weekly : &daily;
+    double b[RIDGE_MAX];
+    struct scaled s;
+
+    if (n < HOURS_LEAST)
+        return false;
+    if (n > HOURS_MOST) {
+        means += n - HOURS_MOST;
+        n = HOURS_MOST;
+    }
+    if (n < WEEK) {
+        for (size_t h = 0; h < HOURS_AHEAD; h++)
+            ret_next[h] = means[n - 24 + h % 24];
+        return true;
+    }
+    scale(&s, means, n);
+    fit(m, &s, b);
+    go_on(m, &s, b, ret_next);
+    return true;
+}

@@ -1,0 +1,42 @@
+#ifndef KITH_FORESIGHT_ODDITY_H
+#define KITH_FORESIGHT_ODDITY_H
+/*
+ * Whether what a figure does is odd: a value such as there was none in four weeks, or an hour in which it was farther
+ * above or below what was expected than ever in that time. Looks at means of 5 minutes.
+ *
+ * One threshold for all figures. After an alarm it is silent for ODDITY_QUIET steps, unless it gets worse. In the first
+ * two days everything is new, and nothing is said.
+ */
+#include "metrics/forecast/minutes.h"
+#include "metrics/forecast/novelty.h"
+
+#define ODDITY_STEP_S 300u
+#define ODDITY_QUIET  100u /* steps */
+#define ODDITY_MISSES 12u  /* whose mean is looked at */
+
+struct oddity {
+    struct minutes next;
+    struct novelty value, miss;
+    float misses[ODDITY_MISSES];
+    uint32_t misses_n;
+    uint64_t begin_s, alarm_s; /* 0: none yet */
+    float worst;               /* score of the last alarm */
+    /* After oddity_add(): */
+    float score; /* from ODDITY_ALARM on it is odd */
+    double
+        expected; /* what the value was to be; it was the hour that is odd, not the value, when `as_a_whole` */
+    double near; /* the nearest that there had been */
+    bool as_a_whole;
+};
+
+#define ODDITY_ALARM 1.2f
+
+void oddity_init(struct oddity *o, uint32_t step_s);
+
+/* The mean of the step that begins then. True: an alarm. */
+bool oddity_add(struct oddity *o, uint64_t at_s, double value);
+
+/* There was such a value: of a time before the first oddity_add(), in order. */
+void oddity_recall(struct oddity *o, uint64_t at_s, double value);
+
+#endif

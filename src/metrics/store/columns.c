@@ -1,0 +1,118 @@
+#include "metrics/store/columns.h"
+
+#include "base/mem.h"
+
+#include <string.h>
+
+static struct bytes name_of(const struct layout_entry *e)
+{
+    return bytes_of(e->name, e->name_len);
+}
+
+/* Where the name stands in by_name, or would. */
+static uint32_t place_of(const struct columns *c, struct bytes name)
+{
+    uint32_t low = 0, high = c->count;
+
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+
+        if (bytes_compare(name_of(&c->entries[c->by_name[middle]]), name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static bool is_at(const struct columns *c, uint32_t place, struct bytes name)
+{
+    return place < c->count && bytes_equal(name_of(&c->entries[c->by_name[place]]), name);
+}
+
+static void insert(struct columns *c, uint32_t column)
+{
+    uint32_t place = place_of(c, name_of(&c->entries[column]));
+
+    memmove(&c->by_name[place + 1], &c->by_name[place], (c->count - place) * sizeof(*c->by_name));
+    c->by_name[place] = (uint16_t)column;
+    c->count++;
+}
+
+static void withdraw(struct columns *c, uint32_t column)
+{
+    uint32_t place = place_of(c, name_of(&c->entries[column]));
+
+    c->count--;
+    memmove(&c->by_name[place], &c->by_name[place + 1], (c->count - place) * sizeof(*c->by_name));
+    c->entries[column].name_len = 0;
+}
+
+void columns_init(struct columns *c, const struct layout *l)
+{
+    *c = (struct columns){.entries = l->entries, .max = l->shape.columns};
+    c->by_name = mem_alloc(c->max * sizeof(*c->by_name));
+    c->seen = mem_alloc(c->max * sizeof(*c->seen));
+    for (uint32_t i = 0; i < c->max; i++) {
+        if (layout_entry_is_whole(&c->entries[i]) &&
+            columns_find(c, name_of(&c->entries[i])) == COLUMNS_NONE)
+            insert(c, i);
+        else if (c->entries[i].name_len)
+            c->entries[i].name_len = 0;
+    }
+}
+
+void columns_deinit(struct columns *c)
+{
+    mem_free(c->by_name);
+    mem_free(c->seen);
+}
+
+uint32_t columns_find(const struct columns *c, struct bytes name)
+{
+    uint32_t place = place_of(c, name);
+
+    return is_at(c, place, name) ? c->by_name[place] : COLUMNS_NONE;
+}
+
+static bool is_in_use(const struct columns *c, uint32_t column, uint32_t number)
+{
+    return c->seen[column] && c->seen[column] + 1 >= number;
+}
+
+/* A free one, else the one that was written the longest ago. */
+static uint32_t choose(const struct columns *c, uint32_t number)
+{
+    uint32_t best = COLUMNS_NONE;
+
+    for (uint32_t i = 0; i < c->max; i++) {
+        if (!c->entries[i].name_len)
+            return i;
+        if (!is_in_use(c, i, number) &&
+            (best == COLUMNS_NONE || c->entries[i].last < c->entries[best].last))
+            best = i;
+    }
+    return best;
+}
+
+uint32_t columns_take(struct columns *c, const struct history_point *p, uint32_t number,
+                      const uint32_t since[LAYOUT_RINGS])
+{
+    uint32_t column = choose(c, number);
+
+    if (column == COLUMNS_NONE)
+        return column;
+    struct layout_entry *e = &c->entries[column];
+
+    if (e->name_len)
+        withdraw(c, column);
+    memset(e, 0, sizeof(*e));
+    memcpy(e->since, since, sizeof(e->since));
+    memcpy(e->name, p->series.data, p->series.len);
+    e->unit = p->unit;
+    e->adds_up = p->adds_up;
+    e->name_len = (uint8_t)p->series.len;
+    layout_entry_closes(e);
+    insert(c, column);
+    return column;
+}

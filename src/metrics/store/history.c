@@ -1,0 +1,199 @@
+#include "metrics/store/history.h"
+
+#include "base/mem.h"
+#include "metrics/store/figure.h"
+#include "metrics/store/history_internal.h"
+
+#include <string.h>
+
+const struct layout_shape history_shape = {
+    .columns = 500,
+    .rings = {{10, 720}, {60, 2880}, {300, 2304}, {1200, 4320}},
+};
+
+/* ---- opening ---- */
+
+static uint32_t find_newest(const struct layout *file, unsigned ring)
+{
+    uint32_t newest = 0;
+
+    for (uint32_t i = 0; i < file->shape.rings[ring].rows; i++) {
+        if (layout_mark_is_whole(file, ring, i) && file->marks[ring][i].number > newest)
+            newest = file->marks[ring][i].number;
+    }
+    return newest;
+}
+
+int history_open(struct history **ret, void *memory, size_t bytes)
+{
+    struct layout file;
+    int problem = layout_read(&file, memory, bytes);
+
+    if (problem)
+        return problem;
+    struct history *h = mem_alloc(sizeof(*h));
+    uint32_t columns = file.shape.columns;
+
+    h->file = file;
+    columns_init(&h->columns, &h->file);
+    for (unsigned i = 0; i < LAYOUT_RINGS; i++)
+        h->newest[i] = find_newest(&h->file, i);
+    h->row = mem_alloc(columns * sizeof(*h->row));
+    h->sums = mem_alloc(columns * sizeof(*h->sums));
+    h->counts = mem_alloc(columns * sizeof(*h->counts));
+    *ret = h;
+    return 0;
+}
+
+void history_close(struct history *h)
+{
+    if (!h)
+        return;
+    columns_deinit(&h->columns);
+    mem_free(h->row);
+    mem_free(h->sums);
+    mem_free(h->counts);
+    mem_free(h);
+}
+
+bool history_next(const struct history *h, uint32_t *at, struct history_series *ret)
+{
+    if (*at >= h->columns.count)
+        return false;
+    uint32_t column = h->columns.by_name[(*at)++];
+    const struct layout_entry *e = &h->file.entries[column];
+
+    *ret = (struct history_series){
+        .column = column, .name = bytes_of(e->name, e->name_len), .unit = e->unit};
+    return true;
+}
+
+/* ---- adding ---- */
+
+static uint32_t step_at(const struct history *h, unsigned ring, uint64_t wall_s)
+{
+    return (uint32_t)(wall_s / h->file.shape.rings[ring].step_s);
+}
+
+static bool is_of_step(const struct history *h, unsigned ring, uint32_t number, uint32_t step)
+{
+    const struct layout_mark *m = layout_mark(&h->file, ring, number);
+
+    return number && m->number == number && m->step == step;
+}
+
+/* The row goes on that was added last, or another begins. */
+static uint32_t row_for(const struct history *h, unsigned ring, uint64_t wall_s)
+{
+    uint32_t newest = h->newest[ring];
+
+    return is_of_step(h, ring, newest, step_at(h, ring, wall_s)) ? newest : newest + 1;
+}
+
+static void write_row(struct history *h, unsigned ring, uint32_t number, uint64_t wall_s)
+{
+    layout_row_opens(&h->file, ring, number);
+    memcpy(layout_row(&h->file, ring, number), h->row, h->columns.max * sizeof(*h->row));
+    layout_row_closes(&h->file, ring, number, step_at(h, ring, wall_s));
+    h->newest[ring] = number;
+}
+
+static void put(struct history *h, uint32_t column, const struct history_point *p,
+                const uint32_t numbers[LAYOUT_RINGS], uint32_t day)
+{
+    h->row[column] = figure_pack(p->value);
+    h->columns.seen[column] = numbers[0];
+    h->file.entries[column].last = day;
+}
+
+/* Those that have their columns first, so that no newcomer takes one of them. */
+static size_t put_all(struct history *h, const struct history_point *points, size_t n,
+                      const uint32_t numbers[LAYOUT_RINGS], uint32_t day)
+{
+    size_t refused = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        uint32_t column = columns_find(&h->columns, points[i].series);
+
+        if (column != COLUMNS_NONE)
+            put(h, column, &points[i], numbers, day);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (!points[i].series.len || points[i].series.len > LAYOUT_NAME_MAX) {
+            refused++;
+            continue;
+        }
+        if (columns_find(&h->columns, points[i].series) != COLUMNS_NONE)
+            continue;
+        uint32_t column = columns_take(&h->columns, &points[i], numbers[0], numbers);
+
+        if (column == COLUMNS_NONE)
+            refused++;
+        else
+            put(h, column, &points[i], numbers, day);
+    }
+    return refused;
+}
+
+static void sum_up(struct history *h, uint32_t number)
+{
+    const uint32_t *row = layout_row(&h->file, 0, number);
+
+    if (!layout_row_is_whole(&h->file, 0, number))
+        return;
+    for (uint32_t i = 0; i < h->columns.max; i++) {
+        if (row[i] == FIGURE_GAP || number < h->file.entries[i].since[0])
+            continue;
+        h->sums[i] += figure_value(row[i]);
+        h->counts[i]++;
+    }
+}
+
+static void make_row(struct history *h)
+{
+    for (uint32_t i = 0; i < h->columns.max; i++) {
+        h->row[i] = FIGURE_GAP;
+        if (h->counts[i])
+            h->row[i] = figure_pack(
+                h->file.entries[i].adds_up ? h->sums[i] : history_mean(h->sums[i], h->counts[i]));
+    }
+}
+
+/* Of the first ring's rows of the same longer step, back from the newest: a step of one ring is within one of the
+ * next. */
+static void write_longer(struct history *h, const uint32_t numbers[LAYOUT_RINGS], uint64_t wall_s)
+{
+    uint32_t number = numbers[0], step_s = h->file.shape.rings[0].step_s;
+    uint32_t end = number > h->file.shape.rings[0].rows ? number - h->file.shape.rings[0].rows : 0;
+
+    memset(h->sums, 0, h->columns.max * sizeof(*h->sums));
+    memset(h->counts, 0, h->columns.max * sizeof(*h->counts));
+    for (unsigned ring = 1; ring < LAYOUT_RINGS; ring++) {
+        for (; number > end; number--) {
+            uint64_t at_s = (uint64_t)layout_mark(&h->file, 0, number)->step * step_s;
+
+            if (step_at(h, ring, at_s) != step_at(h, ring, wall_s))
+                break;
+            sum_up(h, number);
+        }
+        make_row(h);
+        write_row(h, ring, numbers[ring], wall_s);
+    }
+}
+
+size_t history_add(struct history *h, uint64_t wall_s, const struct history_point *points, size_t n)
+{
+    uint32_t numbers[LAYOUT_RINGS];
+
+    for (unsigned i = 0; i < LAYOUT_RINGS; i++)
+        numbers[i] = row_for(h, i, wall_s);
+    if (numbers[0] == h->newest[0] && layout_row_is_whole(&h->file, 0, numbers[0]))
+        memcpy(h->row, layout_row(&h->file, 0, numbers[0]), h->columns.max * sizeof(*h->row));
+    else
+        memset(h->row, 0, h->columns.max * sizeof(*h->row));
+    size_t refused = put_all(h, points, n, numbers, step_at(h, LAYOUT_RINGS - 1, wall_s));
+
+    write_row(h, 0, numbers[0], wall_s);
+    write_longer(h, numbers, wall_s);
+    return refused;
+}

@@ -1,0 +1,174 @@
+#include "metrics/store/layout.h"
+
+#include <string.h>
+
+#define MAGIC      0x6b69746868697374u /* "kithhist", lowest byte last */
+#define HEAD_BYTES 4096u               /* so that rows begin with a page, as far as they can */
+
+struct head {
+    uint64_t magic;
+    uint32_t version;
+    struct layout_shape shape;
+    uint32_t sum; /* over what stands before it */
+};
+
+/* Finds what was cut off, mixed up or turned over; nobody is kept from making a right one. */
+static uint32_t sum_of(uint32_t begin, const void *data, size_t bytes)
+{
+    uint64_t sum = begin ^ 0x9e3779b97f4a7c15u;
+    const uint8_t *p = data;
+    uint32_t word;
+
+    for (; bytes >= sizeof(word); bytes -= sizeof(word), p += sizeof(word)) {
+        memcpy(&word, p, sizeof(word));
+        sum = (sum ^ word) * 0xff51afd7ed558ccdu;
+        sum ^= sum >> 32;
+    }
+    return (uint32_t)sum;
+}
+
+static size_t columns_bytes(const struct layout_shape *shape)
+{
+    return shape->columns * sizeof(uint32_t);
+}
+
+static bool is_possible(const struct layout_shape *shape)
+{
+    if (shape->columns == 0 || shape->columns > LAYOUT_COLUMNS_MAX)
+        return false;
+    for (unsigned i = 0; i < LAYOUT_RINGS; i++) {
+        uint32_t step_s = shape->rings[i].step_s, before = i ? shape->rings[i - 1].step_s : 1;
+
+        if (step_s == 0 || step_s > 86400 || step_s % before != 0 || shape->rings[i].rows == 0 ||
+            shape->rings[i].rows > LAYOUT_ROWS_MAX)
+            return false;
+    }
+    return (uint64_t)shape->rings[0].step_s * shape->rings[0].rows >
+           shape->rings[LAYOUT_RINGS - 1].step_s;
+}
+
+size_t layout_bytes(const struct layout_shape *shape)
+{
+    size_t bytes = HEAD_BYTES + shape->columns * sizeof(struct layout_entry);
+
+    if (!is_possible(shape))
+        return 0;
+    for (unsigned i = 0; i < LAYOUT_RINGS; i++)
+        bytes += shape->rings[i].rows * (sizeof(struct layout_mark) + columns_bytes(shape));
+    return bytes;
+}
+
+void layout_make(void *memory, const struct layout_shape *shape)
+{
+    struct head head;
+
+    memset(&head, 0, sizeof(head));
+    head.magic = MAGIC;
+    head.version = LAYOUT_VERSION;
+    head.shape = *shape;
+    head.sum = sum_of(0, &head, offsetof(struct head, sum));
+    memcpy(memory, &head, sizeof(head));
+}
+
+int layout_read(struct layout *ret, void *memory, size_t bytes)
+{
+    uint8_t *p = memory;
+    struct head head;
+
+    if (bytes < HEAD_BYTES)
+        return LAYOUT_FOREIGN;
+    memcpy(&head, p, sizeof(head));
+    if (head.magic != MAGIC)
+        return LAYOUT_FOREIGN;
+    if (head.version != LAYOUT_VERSION)
+        return LAYOUT_OTHER_VERSION;
+    if (head.sum != sum_of(0, &head, offsetof(struct head, sum)) ||
+        layout_bytes(&head.shape) != bytes)
+        return LAYOUT_FOREIGN;
+    ret->shape = head.shape;
+    p += HEAD_BYTES;
+    ret->entries = (struct layout_entry *)(void *)p;
+    p += head.shape.columns * sizeof(struct layout_entry);
+    for (unsigned i = 0; i < LAYOUT_RINGS; i++) {
+        ret->marks[i] = (struct layout_mark *)(void *)p;
+        p += head.shape.rings[i].rows * sizeof(struct layout_mark);
+    }
+    for (unsigned i = 0; i < LAYOUT_RINGS; i++) {
+        ret->rows[i] = (uint32_t *)(void *)p;
+        p += head.shape.rings[i].rows * columns_bytes(&head.shape);
+    }
+    return 0;
+}
+
+/* ---- rows ---- */
+
+uint32_t *layout_row(const struct layout *l, unsigned ring, uint32_t number)
+{
+    return l->rows[ring] + (size_t)(number % l->shape.rings[ring].rows) * l->shape.columns;
+}
+
+struct layout_mark *layout_mark(const struct layout *l, unsigned ring, uint32_t number)
+{
+    return &l->marks[ring][number % l->shape.rings[ring].rows];
+}
+
+static uint32_t mark_sum(const struct layout_mark *m)
+{
+    return sum_of(0, m, offsetof(struct layout_mark, sum));
+}
+
+static uint32_t row_sum(const struct layout *l, unsigned ring, uint32_t number)
+{
+    return sum_of(number, layout_row(l, ring, number), columns_bytes(&l->shape));
+}
+
+bool layout_mark_is_whole(const struct layout *l, unsigned ring, uint32_t at)
+{
+    const struct layout_mark *m = &l->marks[ring][at];
+
+    return m->number != 0 && m->number % l->shape.rings[ring].rows == at && m->sum == mark_sum(m);
+}
+
+bool layout_row_is_whole(const struct layout *l, unsigned ring, uint32_t number)
+{
+    const struct layout_mark *m = layout_mark(l, ring, number);
+
+    return m->number == number && number != 0 && m->sum == mark_sum(m) &&
+           m->row_sum == row_sum(l, ring, number);
+}
+
+/* A process that is killed between two writes leaves them in this order; a signal cannot part what the fences hold. */
+void layout_row_opens(const struct layout *l, unsigned ring, uint32_t number)
+{
+    layout_mark(l, ring, number)->row_sum++;
+    __atomic_signal_fence(__ATOMIC_SEQ_CST);
+}
+
+void layout_row_closes(const struct layout *l, unsigned ring, uint32_t number, uint32_t step)
+{
+    struct layout_mark *m = layout_mark(l, ring, number);
+
+    __atomic_signal_fence(__ATOMIC_SEQ_CST);
+    m->number = number;
+    m->step = step;
+    m->sum = mark_sum(m);
+    m->row_sum = row_sum(l, ring, number);
+    __atomic_signal_fence(__ATOMIC_SEQ_CST);
+}
+
+/* ---- entries ---- */
+
+static uint32_t entry_sum(const struct layout_entry *e)
+{
+    return sum_of(0, &e->since, sizeof(*e) - offsetof(struct layout_entry, since));
+}
+
+bool layout_entry_is_whole(const struct layout_entry *e)
+{
+    return e->name_len != 0 && e->name_len <= LAYOUT_NAME_MAX && e->sum == entry_sum(e);
+}
+
+void layout_entry_closes(struct layout_entry *e)
+{
+    e->sum = entry_sum(e);
+}

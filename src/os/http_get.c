@@ -1,0 +1,307 @@
+#include "os/http_get.h"
+#include "base/mem.h"
+#include "os/clock.h"
+#include <curl/curl.h>
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/epoll.h>
+
+/* Functions of libcurl.so.4, with the types that its header declares. */
+struct curl_calls {
+    void *library;
+    __typeof__(&curl_global_init) global_init;
+    __typeof__(&curl_global_cleanup) global_cleanup;
+    __typeof__(&curl_easy_init) easy_init;
+    __typeof__(&(curl_easy_setopt)) easy_setopt;
+    __typeof__(&(curl_easy_getinfo)) easy_getinfo;
+    __typeof__(&curl_easy_strerror) easy_strerror;
+    __typeof__(&curl_easy_cleanup) easy_cleanup;
+    __typeof__(&curl_multi_init) multi_init;
+    __typeof__(&(curl_multi_setopt)) multi_setopt;
+    __typeof__(&curl_multi_add_handle) multi_add_handle;
+    __typeof__(&curl_multi_remove_handle) multi_remove_handle;
+    __typeof__(&curl_multi_socket_action) multi_socket_action;
+    __typeof__(&curl_multi_info_read) multi_info_read;
+    __typeof__(&curl_multi_cleanup) multi_cleanup;
+    __typeof__(&curl_slist_append) slist_append;
+    __typeof__(&curl_slist_free_all) slist_free_all;
+};
+
+struct request {
+    CURL *easy;
+    void *owner;
+    struct curl_slist *headers, *connect_to;
+    size_t body_left, kept_n;
+    int grpc_status;
+    uint8_t kept[HTTP_GET_KEPT_MAX];
+};
+
+struct http_get {
+    struct curl_calls curl;
+    int epoll_fd;
+    uint32_t tag;
+    CURLM *multi;
+    kith_time at_us;
+    struct request *last; /* whose result was returned */
+};
+
+/* ---- loading ---- */
+
+static bool load_calls(struct curl_calls *c)
+{
+    const struct {
+        const char *name;
+        void **to;
+    } wanted[] = {
+        {"curl_global_init", (void **)&c->global_init},
+        {"curl_global_cleanup", (void **)&c->global_cleanup},
+        {"curl_easy_init", (void **)&c->easy_init},
+        {"curl_easy_setopt", (void **)&c->easy_setopt},
+        {"curl_easy_getinfo", (void **)&c->easy_getinfo},
+        {"curl_easy_strerror", (void **)&c->easy_strerror},
+        {"curl_easy_cleanup", (void **)&c->easy_cleanup},
+        {"curl_multi_init", (void **)&c->multi_init},
+        {"curl_multi_setopt", (void **)&c->multi_setopt},
+        {"curl_multi_add_handle", (void **)&c->multi_add_handle},
+        {"curl_multi_remove_handle", (void **)&c->multi_remove_handle},
+        {"curl_multi_socket_action", (void **)&c->multi_socket_action},
+        {"curl_multi_info_read", (void **)&c->multi_info_read},
+        {"curl_multi_cleanup", (void **)&c->multi_cleanup},
+        {"curl_slist_append", (void **)&c->slist_append},
+        {"curl_slist_free_all", (void **)&c->slist_free_all},
+    };
+    c->library = dlopen("libcurl.so.4", RTLD_LAZY | RTLD_LOCAL);
+    if (c->library == NULL)
+        return false;
+    for (size_t i = 0; i < sizeof wanted / sizeof *wanted; i++)
+        if ((*wanted[i].to = dlsym(c->library, wanted[i].name)) == NULL)
+            return false;
+    return true;
+}
+
+/* ---- what libcurl asks of an event loop ---- */
+
+static int on_socket(CURL *easy, curl_socket_t fd, int what, void *arg, void *socket_arg)
+{
+    (void)easy, (void)socket_arg;
+    struct http_get *h = arg;
+    struct epoll_event e = {.data.u64 = (uint64_t)h->tag << 32 | (uint32_t)fd};
+    if (what == CURL_POLL_REMOVE) {
+        epoll_ctl(h->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
+        return 0;
+    }
+    e.events = (what & CURL_POLL_IN ? EPOLLIN : 0u) | (what & CURL_POLL_OUT ? EPOLLOUT : 0u);
+    if (epoll_ctl(h->epoll_fd, EPOLL_CTL_MOD, fd, &e) < 0 && errno == ENOENT)
+        epoll_ctl(h->epoll_fd, EPOLL_CTL_ADD, fd, &e);
+    return 0;
+}
+
+static int on_timer(CURLM *multi, long timeout_ms, void *arg)
+{
+    (void)multi;
+    struct http_get *h = arg;
+    h->at_us = timeout_ms < 0 ? KITH_NEVER : clock_now_us() + timeout_ms * KITH_MS;
+    return 0;
+}
+
+static size_t on_body(char *data, size_t size, size_t count, void *arg)
+{
+    struct request *r = arg;
+    size_t len = size * count;
+    size_t room = sizeof r->kept - r->kept_n, keep = len < room ? len : room;
+    memcpy(r->kept + r->kept_n, data, keep);
+    r->kept_n += keep;
+    if (len > r->body_left)
+        return 0; /* ends the request; its status is known by now */
+    r->body_left -= len;
+    return len;
+}
+
+/* Trailers come this way, too. */
+static size_t on_header(char *data, size_t size, size_t count, void *arg)
+{
+    static const char name[] = "grpc-status:";
+    struct request *r = arg;
+    size_t len = size * count;
+    char number[16] = "";
+    if (len <= strlen(name) || strncasecmp(data, name, strlen(name)) != 0)
+        return len;
+    len -= strlen(name);
+    memcpy(number, data + strlen(name), len < sizeof number ? len : sizeof number - 1);
+    r->grpc_status = (int)strtol(number, NULL, 10);
+    return size * count;
+}
+
+/* ---- requests ---- */
+
+struct http_get *http_get_new(int epoll_fd, uint32_t tag)
+{
+    struct http_get *h = mem_alloc(sizeof *h);
+    h->epoll_fd = epoll_fd;
+    h->tag = tag;
+    h->at_us = KITH_NEVER;
+    return h;
+}
+
+static bool open_multi(struct http_get *h)
+{
+    if (h->multi != NULL)
+        return true;
+    if (h->curl.library == NULL && !load_calls(&h->curl))
+        return false;
+    if (h->curl.global_init(CURL_GLOBAL_NOTHING) != CURLE_OK)
+        return false;
+    h->multi = h->curl.multi_init();
+    h->curl.multi_setopt(h->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
+    h->curl.multi_setopt(h->multi, CURLMOPT_SOCKETDATA, h);
+    h->curl.multi_setopt(h->multi, CURLMOPT_TIMERFUNCTION, on_timer);
+    h->curl.multi_setopt(h->multi, CURLMOPT_TIMERDATA, h);
+    return true;
+}
+
+void http_get_free(struct http_get *h)
+{
+    if (h == NULL)
+        return;
+    if (h->last != NULL)
+        http_get_cancel(h, h->last);
+    if (h->multi != NULL) {
+        h->curl.multi_cleanup(h->multi);
+        h->curl.global_cleanup();
+    }
+    mem_free(h); /* the library stays: others of its libraries cannot be unloaded safely */
+}
+
+/* What this asks, beside what all have in common. */
+static void set_question(struct http_get *h, struct request *r, const struct http_question *q)
+{
+    const struct curl_calls *c = &h->curl;
+    long version = strncmp(q->url, "https", 5) == 0 ? CURL_HTTP_VERSION_2TLS
+                                                    : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+    r->headers = c->slist_append(NULL, "Content-Type:"); /* none of libcurl's own */
+    for (uint32_t i = 0; i < q->headers_n; i++)
+        r->headers = c->slist_append(r->headers, q->headers[i]);
+    c->easy_setopt(r->easy, CURLOPT_URL, q->url);
+    c->easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->headers);
+    if (q->body.len > 0) {
+        c->easy_setopt(r->easy, CURLOPT_POSTFIELDSIZE, (long)q->body.len);
+        c->easy_setopt(r->easy, CURLOPT_COPYPOSTFIELDS, q->body.data);
+    }
+    if (q->method != NULL && strcmp(q->method, "HEAD") == 0)
+        c->easy_setopt(r->easy, CURLOPT_NOBODY, 1L);
+    else if (q->method != NULL)
+        c->easy_setopt(r->easy, CURLOPT_CUSTOMREQUEST, q->method);
+    if (q->unverified) {
+        c->easy_setopt(r->easy, CURLOPT_SSL_VERIFYPEER, 0L);
+        c->easy_setopt(r->easy, CURLOPT_SSL_VERIFYHOST, 0L);
+    }
+    if (q->connect_to != NULL) {
+        r->connect_to = c->slist_append(NULL, q->connect_to);
+        c->easy_setopt(r->easy, CURLOPT_CONNECT_TO, r->connect_to);
+    }
+    if (q->http2)
+        c->easy_setopt(r->easy, CURLOPT_HTTP_VERSION, version);
+    if (q->connect_only)
+        c->easy_setopt(r->easy, CURLOPT_CONNECT_ONLY, 1L);
+}
+
+void *http_get_start(struct http_get *h, const struct http_question *q, void *owner,
+                     const char **ret_why)
+{
+    if (!open_multi(h)) {
+        *ret_why = "libcurl.so.4 cannot be loaded: install libcurl4";
+        return NULL;
+    }
+    const struct curl_calls *c = &h->curl;
+    struct request *r = mem_alloc(sizeof *r);
+    r->easy = c->easy_init();
+    r->owner = owner;
+    r->body_left = HTTP_GET_BODY_MAX;
+    r->grpc_status = -1;
+    c->easy_setopt(r->easy, CURLOPT_PRIVATE, r);
+    c->easy_setopt(r->easy, CURLOPT_NOSIGNAL, 1L);
+    c->easy_setopt(r->easy, CURLOPT_PROXY, "");
+    c->easy_setopt(r->easy, CURLOPT_PROTOCOLS_STR, "http,https");
+    c->easy_setopt(r->easy, CURLOPT_FORBID_REUSE, 1L);
+    c->easy_setopt(r->easy, CURLOPT_FRESH_CONNECT, 1L);
+    c->easy_setopt(r->easy, CURLOPT_USERAGENT, "kith-check");
+    c->easy_setopt(r->easy, CURLOPT_WRITEFUNCTION, on_body);
+    c->easy_setopt(r->easy, CURLOPT_WRITEDATA, r);
+    c->easy_setopt(r->easy, CURLOPT_HEADERFUNCTION, on_header);
+    c->easy_setopt(r->easy, CURLOPT_HEADERDATA, r);
+    set_question(h, r, q);
+    c->multi_add_handle(h->multi, r->easy);
+    return r;
+}
+
+void http_get_cancel(struct http_get *h, void *handle)
+{
+    struct request *r = handle;
+    h->curl.multi_remove_handle(h->multi, r->easy);
+    h->curl.easy_cleanup(r->easy);
+    h->curl.slist_free_all(r->headers);
+    h->curl.slist_free_all(r->connect_to);
+    mem_free(r);
+}
+
+void http_get_ready(struct http_get *h, int fd, bool in, bool out, bool err)
+{
+    int running;
+    int mask =
+        (in ? CURL_CSELECT_IN : 0) | (out ? CURL_CSELECT_OUT : 0) | (err ? CURL_CSELECT_ERR : 0);
+    if (h->multi != NULL)
+        h->curl.multi_socket_action(h->multi, fd, mask, &running);
+}
+
+void http_get_time(struct http_get *h, kith_time now_us)
+{
+    int running;
+    if (now_us < h->at_us)
+        return;
+    h->at_us = KITH_NEVER;
+    h->curl.multi_socket_action(h->multi, CURL_SOCKET_TIMEOUT, 0, &running);
+}
+
+kith_time http_get_deadline(const struct http_get *h)
+{
+    return h->at_us;
+}
+
+static void read_result(struct http_get *h, const struct request *r, CURLcode code,
+                        struct http_result *ret)
+{
+    char *redirect = NULL;
+    *ret = (struct http_result){.owner = r->owner,
+                                .why = h->curl.easy_strerror(code),
+                                .body = bytes_of(r->kept, r->kept_n),
+                                .grpc_status = r->grpc_status,
+                                .connected = code == CURLE_OK};
+    if (code == CURLE_OK || code == CURLE_WRITE_ERROR) {
+        h->curl.easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &ret->status);
+        h->curl.easy_getinfo(r->easy, CURLINFO_REDIRECT_URL, &redirect);
+    }
+    ret->redirect = redirect;
+}
+
+bool http_get_result(struct http_get *h, struct http_result *ret)
+{
+    int left;
+    CURLMsg *m;
+    if (h->last != NULL)
+        http_get_cancel(h, h->last);
+    h->last = NULL;
+    if (h->multi == NULL)
+        return false;
+    do
+        m = h->curl.multi_info_read(h->multi, &left);
+    while (m != NULL && m->msg != CURLMSG_DONE);
+    if (m == NULL)
+        return false;
+    CURLcode code = m->data.result;
+    h->curl.easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &h->last);
+    read_result(h, h->last, code, ret);
+    return true;
+}

@@ -1,0 +1,34 @@
+#ifndef KITH_TRUST_MESH_IDENTITY_H
+#define KITH_TRUST_MESH_IDENTITY_H
+/*
+ * What an instance shows in the mesh: a certificate that its host issues, and the key to it.
+ *
+ *   DNS  INSTANCE.SERVICE.NODE.mesh.kith   (ids in lower case), and CALLER. before it, which tells who calls
+ *   URI  spiffe://NODE.mesh.kith/SERVICE/INSTANCE
+ *   CN   SERVICE
+ *
+ * Without a service it is the host's own, by which it calls others: NODE.mesh.kith, spiffe://NODE.mesh.kith/, CN NODE.
+ *
+ * It is short-lived and follows from the authority's key, the names and the time alone: nothing is drawn or kept, and
+ * after a restart it is the same. Each half of its life another one takes its place, so the one in use is always good
+ * for that long; the moment differs by instance, so that not all are renewed at once.
+ */
+#include "pki/mesh_authority.h"
+
+#define MESH_IDENTITY_LIFE_S  (24 * 3600)
+#define MESH_IDENTITY_EARLY_S 3600 /* valid before it is made: others' clocks may be behind */
+
+struct mesh_identity {
+    struct bytes service; /* empty: the host */
+    struct ulid instance;
+    uint32_t life_s; /* 0: MESH_IDENTITY_LIFE_S; at least 2 */
+};
+
+/* Its DNS name, appended. */
+void mesh_identity_name(struct buf *out, const struct mesh_identity *who, const struct ulid *node);
+
+/* Appends the secret key and the certificate of this time, as PEM, and says until when that is the one to use. */
+int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *who,
+                            const struct mesh_authority *authority, int64_t now_s);
+
+#endif

@@ -1,0 +1,42 @@
+#ifndef KITH_CMD_KITH_RUN_BOX_H
+#define KITH_CMD_KITH_RUN_BOX_H
+/*
+ * A container in place of a program: made by runc out of an image (runtime/images.h), for one run of an instance.
+ *
+ * DATA/boxes/INSTANCE/ is its folder: what it writes into its own files lies there, above the image's, and is gone
+ * after the run; what is to stay is in volumes. Its files are mounted for kith-run and the container alone, so that
+ * they go with their last process, whatever happens. Its first process is kith-init, a child of kith-run.
+ */
+#include "base/arena.h"
+#include "runner/fetch.h"
+#include "runner/files.h"
+#include "runtime/images.h"
+#include "wire/gen/run.h"
+
+#include <sys/types.h>
+
+struct box {
+    char dir[PATH_MAX]; /* empty: there is none */
+    int control;        /* to kith-init, see runtime/boxcall.h */
+    pid_t pid;          /* of kith-init */
+    int output;         /* what is printed in it */
+    struct image image;
+    struct files *files;               /* given: what it finds in its own */
+    const struct run_secrets *secrets; /* given */
+    struct arena mem;
+};
+
+/*
+ * Makes the container of an intent with an image, which is fetched first when the host does not have it; then
+ * `signals`, a signalfd, is listened to, and any that kithd sends calls it off. `dir` is the run directory. Returns as
+ * child_start().
+ */
+int box_make(struct box *b, const char *dir, const struct run_intent *intent, int signals,
+             fetch_tell *tell, char *why, size_t why_size);
+/* As child_start(), of the service's program in it. */
+int box_start(struct box *b, pid_t *ret_pid, int *ret_output, char *why, size_t why_size);
+
+/* After its last process: how the service's program ended, if kith-init has said so, and nothing is left of it. */
+void box_end(struct box *b, int64_t *status);
+
+#endif

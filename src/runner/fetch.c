@@ -1,0 +1,137 @@
+#include "runner/fetch.h"
+
+#include "runner/child.h"
+#include "runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define TOLD_MAX 400 /* what kithd is told is shorter than RUNDIR_REPORT_MAX */
+
+char *fetch_beside(struct arena *mem, const char *program)
+{
+    char self[PATH_MAX];
+    ssize_t len = readlink("/proc/self/exe", self, sizeof self - 1);
+    self[len > 0 ? len : 0] = '\0';
+    char *slash = strrchr(self, '/');
+    return arena_printf(mem, "%.*s/%s", slash != NULL ? (int)(slash - self) : 0, self, program);
+}
+
+struct fetching {
+    int lines, signals;
+    char line[TOLD_MAX]; /* the last one */
+    size_t len;
+    bool ended, called_off;
+    fetch_tell *tell;
+};
+
+/* A line is told when the next one begins: the last says why there is no image. */
+static void take(struct fetching *f, const char *text, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (f->ended) {
+            f->tell(f->line);
+            f->len = 0;
+            f->ended = false;
+        }
+        if (text[i] == '\n')
+            f->ended = true;
+        else if (f->len + 1 < sizeof f->line)
+            f->line[f->len++] = text[i];
+        f->line[f->len] = '\0';
+    }
+}
+
+/* Until it writes no more, or kithd wants something: that can only be the end. */
+static void follow(struct fetching *f, pid_t pid)
+{
+    for (;;) {
+        char text[512];
+        struct signalfd_siginfo s;
+        struct pollfd fds[] = {{.fd = f->lines, .events = POLLIN},
+                               {.fd = f->signals, .events = POLLIN}};
+        if (poll(fds, 2, f->ended ? 200 : -1) == 0) { /* no other line so soon */
+            f->tell(f->line);
+            f->len = 0;
+            f->ended = false;
+        }
+        while (fds[1].revents != 0 && read(f->signals, &s, sizeof s) == (ssize_t)sizeof s)
+            f->called_off = f->called_off || s.ssi_signo != SIGCHLD;
+        if (f->called_off) {
+            kill(pid, SIGKILL);
+            return;
+        }
+        ssize_t got = fds[0].revents != 0 ? read(f->lines, text, sizeof text) : 1;
+        if (got == 0 || (got < 0 && errno != EINTR))
+            return;
+        if (fds[0].revents != 0 && got > 0)
+            take(f, text, (size_t)got);
+    }
+}
+
+static _Noreturn void become(char *const argv[], int lines, pid_t parent)
+{
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    dup2(lines, 1);
+    if (getppid() == parent)
+        execv(argv[0], argv);
+    _exit(CHILD_HOST);
+}
+
+static int bring(char *const argv[], int signals, fetch_tell *tell, char *why, size_t why_size)
+{
+    struct fetching f = {.signals = signals, .tell = tell};
+    int lines[2], status = 0;
+    if (pipe2(lines, O_CLOEXEC) < 0)
+        return CHILD_HOST;
+    pid_t parent = getpid(), pid = fork();
+    if (pid == 0)
+        become(argv, lines[1], parent);
+    close(lines[1]);
+    f.lines = lines[0];
+    if (pid > 0)
+        follow(&f, pid);
+    close(lines[0]);
+    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        ;
+    if (pid > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0)
+        return 0;
+    snprintf(why, why_size, "%s",
+             f.called_off     ? "called off while what it runs was fetched"
+             : f.line[0] != 0 ? f.line
+                              : "kith-image ended without a word");
+    return pid > 0 && WIFEXITED(status) && WEXITSTATUS(status) == CHILD_WRONG ? CHILD_WRONG
+                                                                              : CHILD_HOST;
+}
+
+int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
+                size_t why_size)
+{
+    char *const argv[] = {fetch_beside(mem, "kith-image"), arena_printf(mem, "%s", o->store),
+                          arena_str(mem, o->reference),
+                          arena_printf(mem, "%llu", (unsigned long long)o->most_bytes), NULL};
+    /* The second time, should it be removed just now. */
+    for (int tries = 0; tries < 3; tries++) {
+        if (images_find(ret, o->store, o->reference, mem)) {
+            futimens(ret->lock_fd, NULL);
+            return 0;
+        }
+        int rc = bring(argv, o->signals, o->tell, why, why_size);
+        if (rc != 0)
+            return rc;
+    }
+    snprintf(why, why_size, BYTES_FMT " was fetched, and is not there", BYTES_ARG(o->reference));
+    return CHILD_HOST;
+}

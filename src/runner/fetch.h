@@ -1,0 +1,24 @@
+#ifndef KITH_CMD_KITH_RUN_FETCH_H
+#define KITH_CMD_KITH_RUN_FETCH_H
+/* How kith-run gets an image, or an artifact: out of the host's store, or by kith-image. */
+#include "runtime/images.h"
+
+/* The path of a program that lies beside this one. */
+char *fetch_beside(struct arena *mem, const char *program);
+
+/* Tells kithd what an instance that does not run yet waits for. */
+typedef void fetch_tell(const char *text);
+
+struct fetch_order {
+    const char *store;
+    struct bytes reference;
+    uint64_t most_bytes;
+    int signals; /* a signalfd: any that kithd sends calls it off */
+    fetch_tell *tell;
+};
+
+/* 0: it is there and held; what *ret points to lies in mem. Else as child_start(). */
+int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
+                size_t why_size);
+
+#endif

@@ -1,0 +1,136 @@
+#include "runner/reload.h"
+
+#include "base/buf.h"
+#include "os/clock.h"
+#include "runtime/exec_plan.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define AGAIN_US (1 * KITH_SEC) /* it is told to end again */
+
+void reload_tell(struct reload *r, const struct files *f, uint32_t changed, pid_t first)
+{
+    uint64_t told = 0;
+    for (uint32_t i = 0; i < f->all.files_n; i++) {
+        const struct file_spec *file = &f->all.files[i];
+        if ((changed >> i & 1) == 0)
+            continue;
+        if (file->signal != 0 && (told >> file->signal & 1) == 0)
+            kill(first, file->signal);
+        told |= UINT64_C(1) << (file->signal & 63);
+        if (file->command.argv_n > 0)
+            r->due |= 1u << i;
+    }
+}
+
+static bool is_same(const struct hook_spec *a, const struct hook_spec *b)
+{
+    bool same = a->argv_n == b->argv_n;
+    for (uint32_t i = 0; same && i < a->argv_n; i++)
+        same = bytes_equal(a->argv[i], b->argv[i]);
+    return same;
+}
+
+/* The next one; all files that name it are served by it. NULL: none is due. */
+static const struct hook_spec *take(struct reload *r, const struct files *f)
+{
+    const struct hook_spec *next = NULL;
+    for (uint32_t i = 0; i < f->all.files_n; i++) {
+        const struct hook_spec *command = &f->all.files[i].command;
+        if ((r->due >> i & 1) == 0 || (next != NULL && !is_same(next, command)))
+            continue;
+        next = command;
+        r->due &= ~(1u << i);
+    }
+    return next;
+}
+
+static _Noreturn void become(char *const argv[], char *const env[], int output, pid_t parent)
+{
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    dup2(null, 0);
+    dup2(output, 1);
+    dup2(output, 2);
+    if (getppid() == parent)
+        execve("/proc/self/exe", argv, env);
+    _exit(127);
+}
+
+static void start(struct reload *r, const struct files *f, const struct run_intent *intent,
+                  const struct hook_spec *command, struct arena *mem)
+{
+    /* DATA/run/INSTANCE */
+    char *data = arena_printf(mem, "%s", f->dir);
+    *strrchr(data, '/') = '\0';
+    *strrchr(data, '/') = '\0';
+    struct exec_plan plan = {.data = data,
+                             .kith_run = "kith-run",
+                             .instance = intent->instance,
+                             .argv = command->argv,
+                             .argv_n = command->argv_n,
+                             .timeout_ms = command->timeout_ms,
+                             .open_files = intent->open_files};
+    char **argv, **env;
+    int output[2];
+    if (!exec_plan(&plan, &argv, &env, mem) || pipe2(output, O_CLOEXEC) != 0)
+        return;
+    fcntl(output[0], F_SETFL, O_NONBLOCK);
+    pid_t parent = getpid(), pid = fork();
+    if (pid == 0)
+        become(argv, env, output[1], parent);
+    close(output[1]);
+    if (pid < 0) {
+        close(output[0]);
+        return;
+    }
+    r->pid = pid;
+    r->output_fd = output[0];
+    r->until_us = clock_now_us() + command->timeout_ms * KITH_MS;
+    snprintf(r->name, sizeof r->name, BYTES_FMT, BYTES_ARG(command->argv[0]));
+}
+
+void reload_go(struct reload *r, const struct files *f, const struct run_intent *intent)
+{
+    struct arena mem = {0};
+    const struct hook_spec *command =
+        r->pid == 0 && r->output_fd < 0 && r->due != 0 ? take(r, f) : NULL;
+    if (command != NULL)
+        start(r, f, intent, command, &mem);
+    arena_deinit(&mem);
+}
+
+bool reload_ended(struct reload *r, pid_t pid, int status, char said[RELOAD_SAID_MAX])
+{
+    said[0] = '\0';
+    if (r->pid == 0 || pid != r->pid)
+        return false;
+    r->pid = 0;
+    if (WIFSIGNALED(status))
+        snprintf(said, RELOAD_SAID_MAX, "%s was ended by signal %d", r->name, WTERMSIG(status));
+    else if (WEXITSTATUS(status) != 0)
+        snprintf(said, RELOAD_SAID_MAX, "%s ended with status %d", r->name, WEXITSTATUS(status));
+    return true;
+}
+
+kith_time reload_time(struct reload *r)
+{
+    if (r->pid == 0)
+        return KITH_NEVER;
+    kith_time now_us = clock_now_us();
+    if (now_us >= r->until_us) {
+        kill(r->pid, SIGRTMIN); /* with all that it started */
+        r->until_us = now_us + AGAIN_US;
+    }
+    return r->until_us;
+}

@@ -1,0 +1,24 @@
+#ifndef KITH_CMD_KITH_RUN_SECRETS_H
+#define KITH_CMD_KITH_RUN_SECRETS_H
+/*
+ * kith-run's side of runtime/runsecrets.h. All that returns a number returns as child_start().
+ */
+#include "runtime/runsecrets.h"
+
+/* Reads them, if the intent says that there are any. Without a container they are added to its environment, and their
+ * files are written. */
+int secrets_begin(struct run_secrets *ret, struct run_intent *intent, struct arena *mem, char *why,
+                  size_t why_size);
+
+/* Writes those that are files, for this user alone to read. */
+int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char *why,
+                      size_t why_size);
+/* Tells kith-init their variables (runtime/boxcall.h): runc would keep them in a file. */
+int secrets_tell_box(const struct run_secrets *all, int control, char *why, size_t why_size);
+
+/* For a check or a command: it sees the files of the instance that RUNSECRETS_MOUNTS names. False with errno. */
+bool secrets_join(void);
+
+void secrets_end(const struct run_secrets *all);
+
+#endif

@@ -1,0 +1,131 @@
+#include "runtime/images.h"
+
+#include "base/buf.h"
+#include "runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* What a reference stands for: itself, and of a layout which state of it. */
+static void print_meaning(struct buf *out, struct bytes reference)
+{
+    char path[PATH_MAX];
+    struct stat st;
+    size_t oci = strlen(IMAGES_OCI);
+
+    buf_printf(out, BYTES_FMT, BYTES_ARG(reference));
+    if (!bytes_starts(reference, bytes_str(IMAGES_OCI)))
+        return;
+    const uint8_t *colon = memrchr(reference.data, ':', reference.len);
+    int len = (int)(colon - reference.data - (ptrdiff_t)oci);
+
+    if (len > 0 &&
+        snprintf(path, sizeof path, "%.*s/index.json", len, (const char *)reference.data + oci) <
+            (int)sizeof path &&
+        stat(path, &st) == 0)
+        buf_printf(out, " %" PRIu64 " %" PRIu64 " %" PRIu64 ".%09" PRIu64, (uint64_t)st.st_ino,
+                   (uint64_t)st.st_size, (uint64_t)st.st_mtim.tv_sec, (uint64_t)st.st_mtim.tv_nsec);
+}
+
+/* FNV-1a: a name for a file, which itself says whose it is. */
+static uint64_t key_of(struct bytes meaning)
+{
+    uint64_t hash = 0xcbf29ce484222325;
+
+    for (size_t i = 0; i < meaning.len; i++)
+        hash = (hash ^ meaning.data[i]) * 0x100000001b3;
+    return hash;
+}
+
+bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX])
+{
+    size_t head = strlen(IMAGES_ARTIFACT);
+
+    if (!bytes_starts(reference, bytes_str(IMAGES_ARTIFACT)) ||
+        reference.len <= head + IMAGES_SUM_DIGITS + 1)
+        return false;
+    /* Not by the sum alone: the same file may have two names. */
+    snprintf(ret, IMAGES_DIGEST_MAX, "sha256-%.*s-%016" PRIx64, IMAGES_SUM_DIGITS,
+             (const char *)reference.data + head, key_of(reference));
+    return true;
+}
+
+bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct bytes reference,
+                 const char *end)
+{
+    struct buf meaning = {0};
+
+    print_meaning(&meaning, reference);
+    int len = snprintf(ret, PATH_MAX, "%s/%s%016" PRIx64 "%s", store, name,
+                       key_of(buf_bytes(&meaning)), end);
+
+    buf_deinit(&meaning);
+    return len < PATH_MAX;
+}
+
+/* Locks what the folder has; false when it is gone, or just being removed. */
+static bool hold(struct image *ret)
+{
+    char path[PATH_MAX];
+    struct stat held, there;
+
+    if (!rundir_path(path, ret->dir, "config", NULL))
+        return false;
+    ret->lock_fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (ret->lock_fd < 0)
+        return false;
+    if (flock(ret->lock_fd, LOCK_SH | LOCK_NB) == 0 && fstat(ret->lock_fd, &held) == 0 &&
+        stat(path, &there) == 0 && held.st_ino == there.st_ino)
+        return true;
+    close(ret->lock_fd);
+    return false;
+}
+
+bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem)
+{
+    char path[PATH_MAX];
+    struct buf meaning = {0};
+    struct wire_error err;
+
+    if (!images_path(path, store, "ref-", reference, ""))
+        return false;
+    print_meaning(&meaning, reference);
+    buf_byte(&meaning, '\n');
+    struct bytes text = rundir_read(store, strrchr(path, '/') + 1, mem);
+    bool known = text.len > meaning.len && bytes_starts(text, buf_bytes(&meaning));
+
+    if (known)
+        known = rundir_path(
+            ret->dir, store,
+            arena_str(mem, bytes_of(text.data + meaning.len, text.len - meaning.len)), NULL);
+    buf_deinit(&meaning);
+    if (!known || !hold(ret))
+        return false;
+    if (image_config_decode(&ret->config, rundir_read(ret->dir, "config", mem), mem, &err) == 0)
+        return true;
+    close(ret->lock_fd);
+    return false;
+}
+
+int images_name(const char *store, struct bytes reference, const char *digest)
+{
+    char path[PATH_MAX];
+    struct buf text = {0};
+
+    if (!images_path(path, store, "ref-", reference, "")) {
+        errno = ENAMETOOLONG;
+        return 1;
+    }
+    print_meaning(&text, reference);
+    buf_printf(&text, "\n%s", digest);
+    int rc = rundir_write(store, strrchr(path, '/') + 1, buf_bytes(&text), /* sync= */ true);
+
+    buf_deinit(&text);
+    return rc;
+}

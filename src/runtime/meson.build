@@ -1,0 +1,28 @@
+# Cgroups, containers, images and run directories, for kithd and kith-run.
+kith_runtime_sources = files(
+    'cgroup.c',
+    'confine.c',
+    'container.c',
+    'container_user.c',
+    'exec_plan.c',
+    'images.c',
+    'numa.c',
+    'outlog.c',
+    'portmap.c',
+    'procenv.c',
+    'rundir.c',
+    'runfiles.c',
+    'runsecrets.c',
+)
+kith_runtime_deps = [
+    kith_base_dep, kith_os_dep, kith_wire_dep,
+]
+kith_runtime = static_library(
+    'kith_runtime',
+    kith_runtime_sources,
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    dependencies: kith_runtime_deps,
+)
+kith_runtime_dep = declare_dependency(link_with: kith_runtime, include_directories: kith_inc, dependencies: kith_runtime_deps)

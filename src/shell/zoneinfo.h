@@ -1,9 +1,0 @@
-#ifndef KITH_SHELL_ZONEINFO_H
-#define KITH_SHELL_ZONEINFO_H
-/* This host's time zones, as Debian's tzdata has them: /usr/share/zoneinfo. */
-#include "shell/mail.h"
-
-/* The report that answers EFFECT_READ_ZONE: without data when there is no such zone. */
-struct report *zoneinfo_read(struct bytes name);
-
-#endif

@@ -1,0 +1,10 @@
+unit_modules = [
+    'body',
+    'consul',
+    'consul_event',
+    'filter',
+    'kv',
+    'policy',
+]
+unit_sources = files('../../http/stand.c')
+unit_deps = [kith_api_ui_dep, kith_api_v1_dep, kith_http_dep, kith_wire_dep, jansson]

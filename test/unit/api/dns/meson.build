@@ -1,0 +1,9 @@
+unit_modules = [
+    'answers',
+    'forward',
+    'query_name',
+    'question',
+    'rate',
+    'respond',
+]
+unit_sources = files('ask.c')

@@ -1,0 +1,175 @@
+#include "api/dns/query_name.h"
+
+#include "ask.h"
+#include "test.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+static struct domain domains[2];
+static struct message m;
+static struct question q;
+
+static struct query_name asked(const char *name)
+{
+    ask_make(&m, name, DNS_A, 0);
+    assert_int_equal(question_read(&q, m.data, m.len), 0);
+    return query_name_of(&q, domains, 2);
+}
+
+static void is(struct query_name_text t, const char *text)
+{
+    assert_int_equal(t.len, strlen(text));
+    assert_memory_equal(t.text, text, t.len);
+}
+
+static void services_are_asked_for_in_three_forms(void **state)
+{
+    (void)state;
+    struct query_name a = asked("Web.service.KITH.");
+
+    assert_int_equal(a.kind, QUERY_NAME_SERVICE);
+    is(a.name, "web");
+    assert_int_equal(a.tag.len, 0);
+    assert_int_equal(a.domain_at, 12);
+    a = asked("v1.web.service.svc.example.com.");
+    assert_int_equal(a.kind, QUERY_NAME_SERVICE);
+    assert_int_equal(a.domain, 1);
+    is(a.name, "web");
+    is(a.tag, "v1");
+    assert_false(a.tag_or_port);
+    a = asked("_web._http.service.kith.");
+    is(a.name, "web");
+    is(a.tag, "http");
+    assert_true(a.tag_or_port);
+    a = asked("_web._tcp.service.kith.");
+    is(a.name, "web");
+    assert_int_equal(a.tag.len, 0);
+    a = asked("_.web.service.kith."); /* an underscore alone is no RFC 2782 */
+    is(a.tag, "_");
+}
+
+static void other_names_have_their_kinds(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *name;
+        enum query_name_kind kind;
+    } names[] = {
+        {"kith.", QUERY_NAME_ZONE},
+        {"service.kith.", QUERY_NAME_FOLDER},
+        {"node.kith.", QUERY_NAME_FOLDER},
+        {"addr.kith.", QUERY_NAME_FOLDER},
+        {"ns.kith.", QUERY_NAME_SERVER},
+        {"h1.node.kith.", QUERY_NAME_NODE},
+        {"db1.example.com.node.kith.", QUERY_NAME_NODE},
+        {"query.kith.", QUERY_NAME_FOLDER},
+        {"geo-db.eu.query.kith.", QUERY_NAME_QUERY},
+        {"mesh.kith.", QUERY_NAME_FOLDER},
+        {"web.mesh.kith.", QUERY_NAME_MESH},
+        {"a.web.mesh.kith.", QUERY_NAME_NOTHING},
+        {"1.7f000001.addr.kith.", QUERY_NAME_NOTHING},
+        {"7f000001.addr.kith.", QUERY_NAME_ADDRESS},
+        {"7f00000.addr.kith.", QUERY_NAME_NOTHING},
+        {"7f00000g.addr.kith.", QUERY_NAME_NOTHING},
+        {"a.b.c.service.kith.", QUERY_NAME_NOTHING},
+        {"web.kith.", QUERY_NAME_CLUSTER},
+        {"service.eu.kith.", QUERY_NAME_CLUSTER},
+        {"eu.dc.kith.", QUERY_NAME_CLUSTER},
+        {"dc.kith.", QUERY_NAME_FOLDER},
+        {"api.eu.kith.", QUERY_NAME_NOTHING},
+        {"akith.", QUERY_NAME_ELSEWHERE},
+        {"kith.example.", QUERY_NAME_ELSEWHERE},
+        {".", QUERY_NAME_ELSEWHERE},
+        {"example.com.", QUERY_NAME_ELSEWHERE},
+        {"1.0.0.127.in-addr.arpa.", QUERY_NAME_REVERSE},
+        {"0.0.127.in-addr.arpa.", QUERY_NAME_NETWORK},
+        {"in-addr.arpa.", QUERY_NAME_ELSEWHERE},
+        {"8.b.d.0.1.0.0.2.ip6.arpa.", QUERY_NAME_NETWORK},
+        {"256.0.0.127.in-addr.arpa.", QUERY_NAME_ELSEWHERE},
+        {"01.0.0.127.in-addr.arpa.", QUERY_NAME_ELSEWHERE},
+        {"x.0.0.127.in-addr.arpa.", QUERY_NAME_ELSEWHERE},
+        {"1.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa.",
+         QUERY_NAME_REVERSE},
+        {"10.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa.",
+         QUERY_NAME_ELSEWHERE},
+    };
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (asked(names[i].name).kind != names[i].kind)
+            fail_msg("%s", names[i].name);
+    }
+}
+
+static void a_members_name_may_have_dots(void **state)
+{
+    (void)state;
+    char text[16];
+
+    assert_int_equal(query_name_dotted(text, sizeof(text), asked("h1.node.kith.").name), 2);
+    assert_memory_equal(text, "h1", 2);
+    assert_int_equal(
+        query_name_dotted(text, sizeof(text), asked("db1.example.com.node.kith.").name), 15);
+    assert_memory_equal(text, "db1.example.com", 15);
+    assert_int_equal(
+        query_name_dotted(text, sizeof(text), asked("db111.example.com.node.kith.").name), 0);
+}
+
+static void addresses_are_read_from_names(void **state)
+{
+    (void)state;
+    struct query_name a = asked("0a00010f.addr.kith.");
+    char text[INET6_ADDRSTRLEN];
+
+    assert_string_equal(inet_ntop(a.family, &a.addr, text, sizeof(text)), "10.0.1.15");
+    a = asked("20010DB8000000000000000000000001.addr.kith.");
+    assert_string_equal(inet_ntop(a.family, &a.addr, text, sizeof(text)), "2001:db8::1");
+    a = asked("4.3.2.1.in-addr.arpa.");
+    assert_string_equal(inet_ntop(a.family, &a.addr, text, sizeof(text)), "1.2.3.4");
+    a = asked("1.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa.");
+    assert_string_equal(inet_ntop(a.family, &a.addr, text, sizeof(text)), "2001:db8::1");
+}
+
+static void a_domain_has_to_leave_room(void **state)
+{
+    (void)state;
+    struct domain d;
+    char text[300];
+
+    assert_int_equal(domain_read(&d, "a.B.c."), 0);
+    assert_memory_equal(d.name, "\1a\1b\1c", d.len);
+    assert_int_not_equal(domain_read(&d, "."), 0);
+    assert_int_not_equal(domain_read(&d, ""), 0);
+    assert_int_not_equal(domain_read(&d, "a..b"), 0);
+    assert_int_not_equal(domain_read(&d, "-a"), 0);
+    assert_int_not_equal(domain_read(&d, "a.b-.c"), 0);
+    assert_int_not_equal(domain_read(&d, "a b"), 0);
+    assert_int_not_equal(domain_read(&d, "a\\.b"), 0);
+    assert_int_equal(domain_read(&d, "a-1._b"), 0);
+    memset(text, 'a', sizeof(text));
+    for (size_t i = 50; i < 250; i += 50)
+        text[i] = '.';
+    text[200] = '\0';
+    assert_int_not_equal(domain_read(&d, text), 0);
+}
+
+static int start(void **state)
+{
+    (void)state;
+    assert_int_equal(domain_read(&domains[0], "kith"), 0);
+    assert_int_equal(domain_read(&domains[1], "svc.Example.com."), 0);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(services_are_asked_for_in_three_forms),
+        cmocka_unit_test(other_names_have_their_kinds),
+        cmocka_unit_test(a_members_name_may_have_dots),
+        cmocka_unit_test(addresses_are_read_from_names),
+        cmocka_unit_test(a_domain_has_to_leave_room),
+    };
+
+    return cmocka_run_group_tests(tests, start, NULL);
+}

@@ -1,0 +1,10 @@
+unit_modules = [
+    'message',
+    'metrics',
+    'native',
+    'native_ask',
+    'pick',
+    'verbs',
+]
+unit_sources = files('../../http/stand.c')
+unit_deps = [kith_api_consul_dep, kith_api_ui_dep, kith_http_dep, kith_wire_dep, jansson]

@@ -1,0 +1,4 @@
+unit_modules = [
+    'audit_check',
+]
+unit_deps = [kith_pki_dep, kith_auth_dep, kith_audit_dep, gnutls] # judges the certificates

@@ -1,0 +1,53 @@
+#include "daemon/metrics/disk_trend.h"
+
+#include "base/mem.h"
+#include "metrics/store/figure.h"
+#include "test.h"
+
+#define NOW_S 1800000000u
+#define GIB   (UINT64_C(1) << 30)
+
+/* So much is free at the end, and so much less than an hour before. */
+static uint64_t full_in_hours(uint64_t free, int64_t lost_an_hour, uint64_t hours)
+{
+    void *memory = mem_alloc(layout_bytes(&history_shape));
+    struct history *h;
+    struct disk_trend t = {0};
+    layout_make(memory, &history_shape);
+    assert_int_equal(history_open(&h, memory, layout_bytes(&history_shape)), 0);
+    for (uint64_t s = NOW_S - hours * 3600; s < NOW_S; s += 60) {
+        int64_t before = (int64_t)(NOW_S - s) * lost_an_hour / 3600;
+        struct history_point p = {.series = bytes_str("host/disk_free"),
+                                  .value = (uint64_t)((int64_t)free + before)};
+        history_add(h, s, &p, 1);
+    }
+    uint64_t in = disk_trend_full_in(&t, h, NOW_S);
+    history_close(h);
+    mem_free(memory);
+    return in == FIGURE_NONE ? FIGURE_NONE : in / 1000000 / 3600;
+}
+
+static void it_goes_on_as_in_the_last_day(void **unused)
+{
+    (void)unused;
+    assert_in_range(full_in_hours(100 * GIB, GIB, 24), 98, 102);
+    assert_in_range(full_in_hours(10 * GIB, GIB, 24), 9, 11);
+    assert_int_equal(full_in_hours(10 * GIB, 0, 24), DISK_TREND_MAX_S / 3600);
+    assert_int_equal(full_in_hours(100 * GIB, -(int64_t)GIB, 24), DISK_TREND_MAX_S / 3600);
+}
+
+static void an_hour_shows_no_trend(void **unused)
+{
+    (void)unused;
+    assert_true(full_in_hours(10 * GIB, GIB, 1) == FIGURE_NONE);
+    assert_true(full_in_hours(10 * GIB, GIB, 0) == FIGURE_NONE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_goes_on_as_in_the_last_day),
+        cmocka_unit_test(an_hour_shows_no_trend),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

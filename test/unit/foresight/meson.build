@@ -1,1 +1,0 @@
-unit_modules = ['capacity', 'hours', 'minutes', 'novelty', 'oddity', 'profile', 'prospect', 'ridge']

@@ -1,2 +1,0 @@
-unit_modules = ['columns', 'figure', 'history', 'layout', 'window']
-unit_sources = files('rings.c')

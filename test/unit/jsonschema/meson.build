@@ -1,0 +1,4 @@
+unit_modules = [
+    'json_schema',
+    'schema_change',
+]

@@ -1,0 +1,10 @@
+unit_modules = [
+    'capacity',
+    'hours',
+    'minutes',
+    'novelty',
+    'oddity',
+    'profile',
+    'prospect',
+    'ridge',
+]
