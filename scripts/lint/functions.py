@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""scripts/lint/functions.py: no function is longer than 80 lines, and no source file longer than 500.
+"""scripts/lint/functions.py: no function is longer than 80 lines. A source file over 1,000 lines gets a warning.
 
 The exceptions stand in scripts/lint/long-functions.txt as `FILE FUNCTION LINES`. They only shrink: the test fails when
 a listed function grew, when it shrank and its line still says more, and when it is no longer over the limit.
@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import layers
 
 LIMIT = 80
-FILE_LIMIT = 500  # of what is in src/ and include/
+FILE_WARNING = 1000  # of what is in src/ and include/
 LIST = "scripts/lint/long-functions.txt"
 NAME = re.compile(r"(\w+)\s*\(")
 
@@ -59,14 +59,18 @@ def check(root, exceptions):
                 problems.append(f"{path}:{number}: {name} grew from {before} to {lines} lines")
             elif lines < before:
                 problems.append(f"{LIST}: {name} has {lines} lines now, not {before}: write that down")
-    for path in layers.files(root, ["src", "include"], (".c", ".h", ".js", ".css")):
-        lines = layers.read(root, path).count("\n")
-        if lines > FILE_LIMIT:
-            problems.append(f"{path}:{FILE_LIMIT}: {lines} lines, more than {FILE_LIMIT}: it has more than one job")
     problems += [f"{LIST}: {name} of {path} is not over the limit any more: take it out"
                  for path, name in sorted(set(listed) - seen)]
     return problems
 
 
+def long_files(root: str) -> list[str]:
+    """Warnings only: a limit would decide where files end, which their job should."""
+    sizes = {path: layers.read(root, path).count("\n") for path in layers.files(root, ["src", "include"], (".c", ".h", ".js", ".css"))}
+    return [f"{path}: warning: {lines} lines; check that it has one job" for path, lines in sizes.items() if lines > FILE_WARNING]
+
+
 if __name__ == "__main__":
+    for warning in long_files(layers.ROOT):
+        print(warning)
     layers.finish(check(layers.ROOT, layers.read(layers.ROOT, LIST)), "Split it by what it does: a function into steps with names, a file into modules.")

@@ -218,10 +218,11 @@ def function_too_long(root):
 
 @case
 def file_too_long(root):
-    plant(root, "src/base/a.c", "int a;\n" * 500)
+    plant(root, "src/base/a.c", "int a;\n" * 1000)
+    assert functions.long_files(root) == []
+    plant(root, "src/base/a.c", "int a;\n" * 1001)
+    only(functions.long_files(root), "src/base/a.c", "1001 lines")
     assert functions.check(root, "") == []
-    plant(root, "src/base/a.c", "int a;\n" * 501)
-    only(functions.check(root, ""), "src/base/a.c", "501 lines")
 
 
 @case
