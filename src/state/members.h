@@ -32,9 +32,10 @@ struct members;
  *
  *   1  0.1
  *   2  keeps and passes on what it cannot read itself (state/merge.h)
- *   3  calls through gateways (mesh/mesh_relay.h). All that is new until the next release is of this level, too
+ *   3  436b2a3
+ *   4  stacks, private networks and volumes. Everything that is new until the next release has this level
  */
-#define FEATURE_LEVEL    3
+#define FEATURE_LEVEL    4
 #define FEATURE_VERSIONS 2 /* table version */
 #define FEATURE_ASKS     2 /* nothing is placed elsewhere before its former host was asked */
 #define FEATURE_DOLLAR   2 /* ${$} in what services are started with */
