@@ -48,7 +48,15 @@ ITEM_KEYS = {
 VALUE_KEYS = {"id", "name", "doc", "since"}
 FIELD_KEYS = {
     "id", "name", "type", "doc", "since", "required", "optional", "secret", "open", "max", "max_items", "min",
-    "max_value",
+    "max_value", "change", "needs", "level", "names",
+}
+# Every field of this struct, and of the structs inside it, declares the keys of RULES and `level`: see wire/value.h.
+RULED = "service_spec"
+RULED_AS_A_WHOLE = {"pair"}
+RULES = {
+    "change": ("live", "restart", "conditional"),
+    "needs": ("none", "host", "secret", "publish", "subscribe", "stream", "function", "conditional"),
+    "names": ("nothing", "service", "service_or_tag", "variables", "host"),
 }
 
 
@@ -82,6 +90,7 @@ class Field:
         self.max = self.bound(raw, "max", self.type in ("str", "bytes"))
         self.max_items = self.bound(raw, "max_items", self.list)
         self.range(raw)
+        self.rules = {key: raw[key] for key in (*RULES, "level") if key in raw}
         if self.optional and (self.type != "struct" or self.list or self.required):
             raise Bad(f"{self.where}: optional is for a single struct:NAME that is not required")
         if self.open and self.type != "enum":
@@ -103,6 +112,22 @@ class Field:
         self.max_value = need_int(self.where, raw, "max_value", low, high) if "max_value" in raw else high
         if self.min > self.max_value:
             raise Bad(f"{self.where}: min is larger than max_value")
+
+    def check_rules(self):
+        need_keys(self.where, self.rules, {*RULES, "level"}, {*RULES, "level"})
+        need_int(self.where, self.rules, "level", 1, 255)
+        for key, values in RULES.items():
+            if self.rules[key] not in values:
+                raise Bad(f"{self.where}: {key} is one of {', '.join(values)}, not {self.rules[key]!r}")
+        if self.rules["names"] == "host" and self.rules["needs"] not in ("host", "conditional"):
+            raise Bad(f"{self.where}: it names something on the host, so it needs the permission host")
+
+    def names_within(self):
+        """A bit for each value of `names` that it or a field inside it has."""
+        bits = 1 << RULES["names"].index(self.rules["names"])
+        for inner in self.target.fields if self.type == "struct" and self.ref not in RULED_AS_A_WHOLE else []:
+            bits |= inner.names_within()
+        return bits
 
     def c_type(self):
         if self.type in INTS:
@@ -232,6 +257,8 @@ class Schema:
             for field in struct.fields:
                 self.resolve(field)
         self.check_kinds()
+        if RULED in self.items:
+            self.check_rules(self.items[RULED])
         self.order = {file: self.sorted_items(file) for file in self.docs}
         self.includes = {file: self.needs(file) for file in self.docs}
         for file in self.docs:
@@ -271,6 +298,12 @@ class Schema:
         if not isinstance(target, wanted):
             raise Bad(f"{field.where}: unknown type {field.type}:{field.ref}")
         field.target = target
+
+    def check_rules(self, struct):
+        for field in struct.fields:
+            field.check_rules()
+            if field.type == "struct" and field.ref not in RULED_AS_A_WHOLE:
+                self.check_rules(field.target)
 
     def check_kinds(self):
         unique("kinds of all files", "kind", [m.kind for m in self.messages()])
@@ -444,6 +477,9 @@ def field_c(struct, field):
     parts += [f".max = {field.max}"] if field.max else []
     if field.type in INTS:
         parts += [f".min = {number(field.min)}", f".max_value = {number(field.max_value)}"]
+    if field.rules:
+        rules = [f"WIRE_{key}_{field.rules[key]}".upper() for key in RULES]
+        parts += [f".rule = {{{', '.join(rules)}, {field.rules['level']}, {field.names_within()}}}"]
     if field.type == "struct":
         parts += [f".sub = &{field.ref}_struct"]
     if field.type == "enum":

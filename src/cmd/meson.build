@@ -24,7 +24,7 @@ run_parts = files(
     '../wire/value.c',
 ) + kith_runtime_sources
 foreach output : wire_generated.to_list()
-    if fs.name(output.full_path()) in ['member.c', 'run.c', 'service.c', 'trust.c']
+    if fs.name(output.full_path()) in ['member.c', 'network.c', 'run.c', 'service.c', 'trust.c']
         run_parts += output
     endif
 endforeach

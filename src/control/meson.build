@@ -63,6 +63,7 @@ kith_control_sources = files(
     'catalog/slot_addresses.c',
     'catalog/slots_due.c',
     'catalog/spec_diff.c',
+    'catalog/spec_fields.c',
     'catalog/specs.c',
     'catalog/stalled_nodes.c',
     'catalog/stopping.c',

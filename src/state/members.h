@@ -34,27 +34,21 @@ struct members;
  *   2  keeps and passes on what it cannot read itself (state/merge.h)
  *   3  436b2a3
  *   4  stacks, private networks and volumes. Everything that is new until the next release has this level
+ *
+ * The fields of a service specification declare their levels in proto/service.toml.
  */
 #define FEATURE_LEVEL    4
 #define FEATURE_VERSIONS 2 /* table version */
 #define FEATURE_ASKS     2 /* nothing is placed elsewhere before its former host was asked */
 #define FEATURE_DOLLAR   2 /* ${$} in what services are started with */
 #define FEATURE_HISTORY  2 /* message get_history */
-#define FEATURE_LIMITS   2 /* resources.limits */
 #define FEATURE_ALERTS   2 /* table alert */
-#define FEATURE_IMAGES   2 /* containers */
 #define FEATURE_VALUES   2 /* values of keys over KEYS_VALUE_EARLIER */
-#define FEATURE_EXITS    2 /* on_exit, before_start, before_stop, restart.unhealthy */
-#define FEATURE_JOBS     2 /* job, table job */
 #define FEATURE_LEASES   2 /* partition: quorum and owner, table lease */
 #define FEATURE_VOTERS                                                                             \
     2 /* table voters, asked for of the living alone: control/kv/paxos/voting.h */
-#define FEATURE_DEVICES  2 /* resources.devices, tags in `place` */
-#define FEATURE_PRIORITY 2 /* priority */
 #define FEATURE_STRATEGY 2 /* place.strategy cheap and adaptive */
-#define FEATURE_FILES    2 /* files, artifact */
 #define FEATURE_BRIDGES  2 /* tables bridge, remote and bridge_state */
-#define FEATURE_SCALE    2 /* scale, message tell_demand */
 #define FEATURE_RELAYS   3 /* gateways hand calls on */
 #define FEATURE_FLAGS    3 /* tables flag and flag_tally */
 #define FEATURE_BUS      3 /* messages, ${messages.WHAT} */
@@ -66,7 +60,6 @@ struct members;
 #define FEATURE_REALMS   3 /* table realm */
 #define FEATURE_BATCHES  3 /* tables batch and decision, the commands rename and collect */
 #define FEATURE_CROSSING 3 /* topic_message.abroad */
-#define FEATURE_AFFINITY 3 /* place.with, not_with, near and not_near */
 #define FEATURE_MESH     2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {

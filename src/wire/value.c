@@ -143,6 +143,56 @@ bool wire_is_zero(const struct wire_struct *type, const void *v)
     return true;
 }
 
+uint32_t wire_field_count(const struct wire_field *f, const void *v)
+{
+    return f->list ? wire_load_list(f, v).n : wire_field_at(f, v) != NULL;
+}
+
+const void *wire_field_item(const struct wire_field *f, const void *v, uint32_t index)
+{
+    return f->list ? wire_load_list(f, v).items + index * f->item_size : wire_field_at(f, v);
+}
+
+static bool item_equal(const struct wire_field *f, const void *a, const void *b)
+{
+    switch (f->type) {
+    case WIRE_T_BOOL:
+        return *(const bool *)a == *(const bool *)b;
+    case WIRE_T_I64:
+        return wire_load_i64(a) == wire_load_i64(b);
+    case WIRE_T_ULID:
+        return ulid_equal(a, b);
+    case WIRE_T_KEY32:
+        return key32_compare(a, b) == 0;
+    case WIRE_T_STR:
+    case WIRE_T_BYTES:
+        return bytes_equal(wire_load_bytes(a), wire_load_bytes(b));
+    case WIRE_T_STRUCT:
+        return wire_equal(f->sub, a, b);
+    default:
+        return wire_load(f, a) == wire_load(f, b);
+    }
+}
+
+bool wire_field_equal(const struct wire_field *f, const void *a, const void *b)
+{
+    uint32_t count = wire_field_count(f, a);
+    bool equal = count == wire_field_count(f, b);
+
+    for (uint32_t i = 0; equal && i < count; i++)
+        equal = item_equal(f, wire_field_item(f, a, i), wire_field_item(f, b, i));
+    return equal;
+}
+
+bool wire_equal(const struct wire_struct *type, const void *a, const void *b)
+{
+    for (uint32_t i = 0; i < type->fields_n; i++) {
+        if (!wire_field_equal(&type->fields[i], a, b))
+            return false;
+    }
+    return true;
+}
+
 /* ---- bounds, the same for both directions ---- */
 
 static int refuse(struct wire_error *err, const char *field, const char *why)

@@ -49,6 +49,37 @@ enum wire_type {
     WIRE_T_STRUCT,
 };
 
+/*
+ * What a field of a service specification means for the cluster. proto/service.toml declares it for every field, and
+ * control/catalog/spec_fields.h walks it. "Conditional" means that other fields decide: the code that evaluates the
+ * rule has a case for that field.
+ */
+struct wire_rule {
+    /* Whether a change restarts the instance. A struct that says "restart" leaves the answer to its own fields. */
+    enum wire_change { WIRE_CHANGE_LIVE, WIRE_CHANGE_RESTART, WIRE_CHANGE_CONDITIONAL } change;
+    /* The permission that is needed to set the field, in addition to `run` on the service. */
+    enum wire_needs {
+        WIRE_NEEDS_NONE,
+        WIRE_NEEDS_HOST,      /* `run` on node:* */
+        WIRE_NEEDS_SECRET,    /* `read` on the secret that it names */
+        WIRE_NEEDS_PUBLISH,   /* `write` on the topics that it matches */
+        WIRE_NEEDS_SUBSCRIBE, /* `read` on the topics that it matches */
+        WIRE_NEEDS_STREAM,    /* `read` on the stream that it names */
+        WIRE_NEEDS_FUNCTION,  /* `write` on the topic that it names */
+        WIRE_NEEDS_CONDITIONAL,
+    } needs;
+    /* What its text refers to. Of a pair, this is about the value. */
+    enum wire_names {
+        WIRE_NAMES_NOTHING,
+        WIRE_NAMES_SERVICE,
+        WIRE_NAMES_SERVICE_OR_TAG,
+        WIRE_NAMES_VARIABLES, /* ${...} is expanded in it, which can name services */
+        WIRE_NAMES_HOST,      /* a path, user or device of the host */
+    } names;
+    uint8_t level; /* the feature level that all hosts need before it is set; 0: it has no rule */
+    uint8_t names_within; /* a bit for each `names` of this field and of those inside it */
+};
+
 /* One field, as its schema file defines it. */
 struct wire_field {
     const char *name;
@@ -69,6 +100,7 @@ struct wire_field {
     uint64_t max_value; /* of integers that are present */
     const struct wire_struct *sub;
     const struct wire_enum *names;
+    struct wire_rule rule;
 };
 
 /* A struct or message. A struct whose bytes are all zero is a valid, empty value of each. */
@@ -94,6 +126,14 @@ int wire_check_value(const struct wire_field *f, const void *p, struct wire_erro
  * copied into mem. ret and v have the type's size and may be the same.
  */
 void wire_copy(struct arena *mem, const struct wire_struct *type, void *ret, const void *v);
+
+/* Whether two structs of this type, or one field of them, have the same value. */
+bool wire_equal(const struct wire_struct *type, const void *a, const void *b);
+bool wire_field_equal(const struct wire_field *f, const void *a, const void *b);
+
+/* The values of a field of the struct v: the items of a list, none of an absent struct, else one. */
+uint32_t wire_field_count(const struct wire_field *f, const void *v);
+const void *wire_field_item(const struct wire_field *f, const void *v, uint32_t index);
 
 /* Whether every field is at its zero value, which is then not written. */
 bool wire_is_zero(const struct wire_struct *type, const void *v);

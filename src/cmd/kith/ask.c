@@ -220,7 +220,7 @@ const void *ask_long(struct kith *k, enum wire_kind kind, const void *request,
         *ret_status = kith_usage(k, "%s: %s", err.field, err.why);
         return NULL;
     }
-    const char *wrong = earlier_gets_wrong(kind, request);
+    const char *wrong = earlier_gets_wrong(kind, request, &k->mem);
 
     if (wrong && earlier_is_peer(k, timeout_ms)) {
         *ret_status =

@@ -29,15 +29,19 @@ bool earlier_is_peer(struct kith *k, int timeout_ms)
            bytes_starts(says->version, bytes_str(FIRST_VERSION));
 }
 
-const char *earlier_gets_wrong(enum wire_kind kind, const void *request)
+const char *earlier_gets_wrong(enum wire_kind kind, const void *request, struct arena *mem)
 {
     const struct apply *apply = kind == WIRE_APPLY ? request : NULL;
     const struct change *change = kind == WIRE_CHANGE ? request : NULL;
-    const char *what = NULL;
+    struct buf what = {0};
+    bool unknown = false;
 
-    for (uint32_t i = 0; apply && !what && i < apply->specs_n; i++)
-        what = vet_unknown_at(&apply->specs[i], FIRST_FEATURE);
     if (change && change->kind == COMMAND_KIND_RM && (change->force || change->purge))
         return "do not know --force and --purge";
-    return what;
+    for (uint32_t i = 0; apply && !unknown && i < apply->specs_n; i++)
+        unknown = vet_unknown_at(&apply->specs[i], FIRST_FEATURE, &what);
+    const char *ret = unknown ? arena_str(mem, buf_bytes(&what)) : NULL;
+
+    buf_deinit(&what);
+    return ret;
 }

@@ -10,6 +10,6 @@
 bool earlier_is_peer(struct kith *k, int timeout_ms);
 
 /* What 0.1 would get wrong in this request, as in "hosts ... do not know containers"; NULL: nothing. */
-const char *earlier_gets_wrong(enum wire_kind kind, const void *request);
+const char *earlier_gets_wrong(enum wire_kind kind, const void *request, struct arena *mem);
 
 #endif

@@ -1,4 +1,5 @@
 #include "control/access/required_permissions.h"
+#include "control/catalog/spec_fields.h"
 
 #include "control/catalog/bus.h"
 #include "control/catalog/bus_series.h"
@@ -82,39 +83,65 @@ static struct bytes node_of(const struct needs *n, struct bytes name_or_id)
 
 /* ---- services ---- */
 
-/* As the user of its choice, or with the host's files, a program is more than a service. */
-static bool reaches_host(const struct service_spec *spec)
+/* Of the fields that declare needs = "conditional". One without a case here needs the permission. */
+static bool reaches_host(const struct service_spec *spec, const struct spec_value *value)
 {
-    bool does = spec->user.len > 0 && !spec->container.image.len;
-
-    for (uint32_t i = 0; i < spec->container.volumes_n; i++)
-        does = does || spec->container.volumes[i].host.len > 0;
-    return does;
+    if (spec_value_is(value, "service_spec.user"))
+        return !spec->container.image.len;
+    if (spec_value_is(value, "container_spec.image"))
+        return bytes_starts(*value->text, bytes_str("oci:"));
+    if (spec_value_is(value, "artifact_spec.url"))
+        return !bytes_starts(*value->text, bytes_str("http://")) &&
+               !bytes_starts(*value->text, bytes_str("https://"));
+    return true;
 }
 
-static void subjects_need(struct needs *n, enum access_right right, const struct bytes *subjects,
-                          uint32_t count)
+struct spec_permissions {
+    struct needs *needs;
+    const struct service_spec *spec;
+};
+
+static bool value_needs(void *arg, const struct spec_value *value)
 {
-    for (uint32_t i = 0; i < count; i++)
-        needs_add(n, right, authority_topics(subjects[i]));
+    const struct spec_permissions *of = arg;
+    struct needs *n = of->needs;
+
+    switch (value->field->rule.needs) {
+    case WIRE_NEEDS_NONE:
+        break;
+    case WIRE_NEEDS_CONDITIONAL:
+        if (reaches_host(of->spec, value))
+            NEED_ALL(RUN, NODE);
+        break;
+    case WIRE_NEEDS_HOST:
+        NEED_ALL(RUN, NODE);
+        break;
+    case WIRE_NEEDS_SECRET:
+        NEED(READ, SECRET, *value->text);
+        break;
+    case WIRE_NEEDS_PUBLISH:
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_topics(*value->text));
+        break;
+    case WIRE_NEEDS_SUBSCRIBE:
+        needs_add(n, ACCESS_RIGHT_READ, authority_topics(*value->text));
+        break;
+    case WIRE_NEEDS_STREAM:
+        NEED(READ, STREAM, *value->text);
+        break;
+    case WIRE_NEEDS_FUNCTION:
+        NEED(WRITE, TOPIC, *value->text);
+        break;
+    }
+    return true;
 }
 
-/* Nobody has a service know a secret, or do on the message bus, what he may not himself. */
+/* A service gets no access that the caller who applies it lacks. */
 static void spec_needs(struct needs *n, const struct service_spec *spec)
 {
     NEED(RUN, SERVICE, spec->name);
-    if (reaches_host(spec))
-        NEED_ALL(RUN, NODE);
     if (bytes_starts(spec->name, bytes_str(OWN_SERVICES)))
         NEED_ALL(RUN, ANY);
-    subjects_need(n, ACCESS_RIGHT_WRITE, spec->bus.publish, spec->bus.publish_n);
-    subjects_need(n, ACCESS_RIGHT_READ, spec->bus.subscribe, spec->bus.subscribe_n);
-    for (uint32_t i = 0; i < spec->bus.streams_n; i++)
-        NEED(READ, STREAM, spec->bus.streams[i]);
-    for (uint32_t i = 0; i < spec->secrets_n; i++)
-        NEED(READ, SECRET, spec->secrets[i].name);
-    for (uint32_t i = 0; i < spec->functions_n; i++)
-        NEED(WRITE, TOPIC, spec->functions[i].name);
+    spec_walk(spec, value_needs, &(struct spec_permissions){n, spec});
 }
 
 static void apply(struct needs *n, const void *request)

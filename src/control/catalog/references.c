@@ -1,38 +1,36 @@
 #include "control/catalog/references.h"
 
 #include "base/nearest.h"
+#include "control/catalog/spec_fields.h"
 
 #include <string.h>
+
+struct search {
+    uint32_t skip;
+    struct reference *found;
+};
+
+static bool skip_reference(void *arg, const struct spec_value *value)
+{
+    struct search *search = arg;
+    bool optional = value->field->rule.names == WIRE_NAMES_SERVICE_OR_TAG;
+    const char *key = optional ? "traffic" : value->field->name;
+
+    if (search->skip-- > 0)
+        return true;
+    if (spec_value_is(value, "affinity_rule.service"))
+        key = affinity_kind_name(((const struct affinity_rule *)value->owner)->kind);
+    else if (bytes_equal_str(bytes_str(key), "service"))
+        key = value->top->name;
+    *search->found = (struct reference){key, *value->text, optional};
+    return false;
+}
 
 /* The reference with this number; false: there are fewer. */
 static bool reference_at(const struct service_spec *spec, uint32_t at, struct reference *ret)
 {
-    const struct mesh_spec *mesh = &spec->mesh;
-    const struct {
-        const char *key;
-        const struct bytes *names;
-        uint32_t count;
-    } lists[] = {{"needs", spec->needs, spec->needs_n},
-                 {"wants", spec->wants, spec->wants_n},
-                 {"fallback", &mesh->fallback, mesh->fallback.len ? 1 : 0},
-                 {"allow", mesh->allow, mesh->allow_n}};
-
-    for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++) {
-        if (at < lists[k].count) {
-            *ret = (struct reference){.key = lists[k].key, .name = lists[k].names[at]};
-            return true;
-        }
-        at -= lists[k].count;
-    }
-    if (at < spec->affinity_n) {
-        *ret = (struct reference){.key = affinity_kind_name(spec->affinity[at].kind),
-                                  .name = spec->affinity[at].service};
-        return true;
-    }
-    at -= spec->affinity_n;
-    if (at < mesh->traffic_n) /* a tag of its own instances, or another service */
-        *ret = (struct reference){"traffic", mesh->traffic[at].tag, /* optional= */ true};
-    return at < mesh->traffic_n;
+    return !spec_walk_names(spec, SPEC_NAMES(SERVICE) | SPEC_NAMES(SERVICE_OR_TAG), skip_reference,
+                            &(struct search){at, ret});
 }
 
 bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret)

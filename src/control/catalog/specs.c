@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/variables.h"
+#include "control/catalog/spec_fields.h"
 
 #include <string.h>
 
@@ -66,55 +67,44 @@ struct content *specs_lend(struct specs *s, const struct service_spec *spec)
     return (struct content *)(void *)&s->lent; /* its address alone is looked at */
 }
 
-static bool text_uses(struct bytes text, const char *variable, struct bytes arg)
+struct sought {
+    const char *variable;
+    struct bytes arg;
+};
+
+static bool lacks_variable(void *arg, const struct spec_value *value)
 {
+    const struct sought *sought = arg;
     struct variable v = {0};
 
-    while (variable_next(text, v.end, &v)) {
-        if (v.closed && bytes_equal_str(v.name, variable) && (!arg.len || bytes_equal(v.arg, arg)))
+    while (variable_next(*value->text, v.end, &v)) {
+        if (v.closed && bytes_equal_str(v.name, sought->variable) &&
+            (!sought->arg.len || bytes_equal(v.arg, sought->arg)))
+            return false;
+    }
+    return true;
+}
+
+/* Whether a container has a volume in the data directory of its slot. */
+static bool mounts_slot_data(const struct container_spec *container)
+{
+    for (uint32_t k = 0; k < container->volumes_n; k++) {
+        if (!container->volumes[k].host.len)
+            return true;
+    }
+    for (uint32_t k = 0; k < container->mounts_n; k++) {
+        if (container->mounts[k].kind == MOUNT_KIND_SLOT)
             return true;
     }
     return false;
 }
 
-static bool hook_uses(const struct hook_spec *hook, const char *variable, struct bytes arg)
-{
-    bool uses = false;
-
-    for (uint32_t k = 0; !uses && k < hook->argv_n; k++)
-        uses = text_uses(hook->argv[k], variable, arg);
-    return uses;
-}
-
-static bool check_uses(const struct check_spec *check, const char *variable, struct bytes arg)
-{
-    bool uses = check && text_uses(check->path, variable, arg);
-
-    for (uint32_t k = 0; check && !uses && k < check->argv_n; k++)
-        uses = text_uses(check->argv[k], variable, arg);
-    return uses;
-}
-
 bool spec_uses_of(const struct service_spec *spec, const char *variable, struct bytes arg)
 {
-    bool uses = check_uses(&spec->check, variable, arg) ||
-                check_uses(spec->startup, variable, arg) ||
-                check_uses(spec->liveness, variable, arg);
-
-    for (uint32_t k = 0; !uses && k < spec->argv_n; k++)
-        uses = text_uses(spec->argv[k], variable, arg);
-    for (uint32_t k = 0; !uses && k < spec->env_n; k++)
-        uses = text_uses(spec->env[k].value, variable, arg);
-    for (uint32_t k = 0; !uses && k < spec->container.hosts_n; k++)
-        uses = text_uses(spec->container.hosts[k].value, variable, arg);
-    for (uint32_t k = 0; !uses && k < spec->files_n; k++)
-        uses = text_uses(spec->files[k].text, variable, arg) ||
-               hook_uses(&spec->files[k].command, variable, arg);
-    /* A volume without a folder of the host lies in the slot's. */
-    for (uint32_t k = 0; !uses && k < spec->container.volumes_n; k++)
-        uses = !spec->container.volumes[k].host.len && bytes_equal_str(bytes_str(variable), "data");
-    return uses || hook_uses(&spec->before_start, variable, arg) ||
-           hook_uses(&spec->before_stop, variable, arg);
+    if (bytes_equal_str(bytes_str(variable), "data") && mounts_slot_data(&spec->container))
+        return true;
+    return !spec_walk_names(spec, SPEC_NAMES(VARIABLES), lacks_variable,
+                            &(struct sought){variable, arg});
 }
 
 bool spec_uses(const struct service_spec *spec, const char *variable)

@@ -1,6 +1,7 @@
 #include "control/commands/rewrite_references.h"
 
 #include "base/variables.h"
+#include "control/catalog/spec_fields.h"
 
 /* ${endpoint.SERVICE} and ${mesh.SERVICE} */
 static struct bytes reword(const struct rewording *how, struct bytes text)
@@ -29,91 +30,22 @@ static struct bytes reword(const struct rewording *how, struct bytes text)
     return ret;
 }
 
-static void reword_texts(const struct rewording *how, const struct bytes **list, uint32_t n)
+static bool reword_value(void *arg, const struct spec_value *value)
 {
-    struct bytes *ret = arena_array(how->mem, n, sizeof(*ret));
+    const struct rewording *how = arg;
 
-    for (uint32_t i = 0; i < n; i++)
-        ret[i] = reword(how, (*list)[i]);
-    *list = ret;
-}
-
-static void reword_names(const struct rewording *how, const struct bytes **list, uint32_t n)
-{
-    struct bytes *ret = arena_array(how->mem, n, sizeof(*ret));
-
-    for (uint32_t i = 0; i < n; i++)
-        ret[i] = how->name_of(how->arg, (*list)[i]);
-    *list = ret;
-}
-
-static void reword_rules(const struct rewording *how, struct service_spec *spec)
-{
-    struct affinity_rule *rules = arena_array(how->mem, spec->affinity_n, sizeof(*rules));
-
-    for (uint32_t i = 0; i < spec->affinity_n; i++)
-        rules[i] =
-            (struct affinity_rule){.kind = spec->affinity[i].kind,
-                                   .service = how->name_of(how->arg, spec->affinity[i].service)};
-    spec->affinity = rules;
-}
-
-static void reword_pairs(const struct rewording *how, const struct pair **list, uint32_t n)
-{
-    struct pair *ret = arena_array(how->mem, n, sizeof(*ret));
-
-    for (uint32_t i = 0; i < n; i++)
-        ret[i] = (struct pair){(*list)[i].key, reword(how, (*list)[i].value)};
-    *list = ret;
-}
-
-static void reword_files(const struct rewording *how, struct service_spec *spec)
-{
-    struct file_spec *files = arena_array(how->mem, spec->files_n, sizeof(*files));
-
-    for (uint32_t i = 0; i < spec->files_n; i++) {
-        files[i] = spec->files[i];
-        files[i].text = reword(how, files[i].text);
-        reword_texts(how, &files[i].command.argv, files[i].command.argv_n);
-    }
-    spec->files = files;
-}
-
-static void reword_check(const struct rewording *how, struct check_spec *check)
-{
-    check->path = reword(how, check->path);
-    reword_texts(how, &check->argv, check->argv_n);
-}
-
-static void reword_optional(const struct rewording *how, const struct check_spec **check)
-{
-    if (!*check)
-        return;
-    struct check_spec *ret = arena_alloc(how->mem, sizeof(*ret));
-
-    *ret = **check;
-    reword_check(how, ret);
-    *check = ret;
+    *value->text = value->field->rule.names == WIRE_NAMES_SERVICE
+                       ? how->name_of(how->arg, *value->text)
+                       : reword(how, *value->text);
+    return true;
 }
 
 struct service_spec reword_spec(const struct rewording *how, const struct service_spec *from)
 {
-    struct service_spec spec = *from;
+    struct rewording context = *how;
+    struct service_spec spec;
 
-    reword_names(how, &spec.needs, spec.needs_n);
-    reword_names(how, &spec.wants, spec.wants_n);
-    reword_rules(how, &spec);
-    reword_names(how, &spec.mesh.allow, spec.mesh.allow_n);
-    if (spec.mesh.fallback.len)
-        spec.mesh.fallback = how->name_of(how->arg, spec.mesh.fallback);
-    reword_texts(how, &spec.argv, spec.argv_n);
-    reword_check(how, &spec.check);
-    reword_optional(how, &spec.startup);
-    reword_optional(how, &spec.liveness);
-    reword_texts(how, &spec.before_start.argv, spec.before_start.argv_n);
-    reword_texts(how, &spec.before_stop.argv, spec.before_stop.argv_n);
-    reword_pairs(how, &spec.env, spec.env_n);
-    reword_pairs(how, &spec.container.hosts, spec.container.hosts_n);
-    reword_files(how, &spec);
+    service_spec_copy(how->mem, &spec, from);
+    spec_walk_names(&spec, SPEC_NAMES(SERVICE) | SPEC_NAMES(VARIABLES), reword_value, &context);
     return spec;
 }

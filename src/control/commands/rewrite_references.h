@@ -10,7 +10,7 @@ struct rewording {
     struct arena *mem;
 };
 
-/* Its own name stays. What is new is in how->mem, the rest is shared with `from`. */
+/* Its own name stays. The result is in how->mem. */
 struct service_spec reword_spec(const struct rewording *how, const struct service_spec *from);
 
 #endif

@@ -6,7 +6,7 @@
 #include "control/catalog/bus.h"
 #include "control/catalog/mentions.h"
 #include "control/catalog/schedule.h"
-#include "control/catalog/tags.h"
+#include "control/catalog/spec_fields.h"
 #include "control/commands/vet_affinity.h"
 #include "control/commands/vet_mesh.h"
 #include "graph/cycles.h"
@@ -92,28 +92,21 @@ static bool vet_variables(const struct service_spec *spec, struct bytes text, st
     return true;
 }
 
+struct vetting {
+    const struct service_spec *spec;
+    struct vet_error *err;
+};
+
+static bool vet_value(void *arg, const struct spec_value *value)
+{
+    const struct vetting *v = arg;
+
+    return vet_variables(v->spec, *value->text, v->err);
+}
+
 static bool vet_all_variables(const struct service_spec *spec, struct vet_error *err)
 {
-    bool ok = true;
-
-    for (uint32_t k = 0; ok && k < spec->argv_n; k++)
-        ok = vet_variables(spec, spec->argv[k], err);
-    for (uint32_t k = 0; ok && k < spec->env_n; k++)
-        ok = vet_variables(spec, spec->env[k].value, err);
-    for (uint32_t k = 0; ok && k < spec->before_start.argv_n; k++)
-        ok = vet_variables(spec, spec->before_start.argv[k], err);
-    for (uint32_t k = 0; ok && k < spec->before_stop.argv_n; k++)
-        ok = vet_variables(spec, spec->before_stop.argv[k], err);
-    for (uint32_t k = 0; ok && k < spec->container.hosts_n; k++)
-        ok = vet_variables(spec, spec->container.hosts[k].value, err);
-    for (uint32_t k = 0; ok && k < spec->files_n; k++) {
-        const struct hook_spec *command = &spec->files[k].command;
-
-        ok = vet_variables(spec, spec->files[k].text, err);
-        for (uint32_t j = 0; ok && j < command->argv_n; j++)
-            ok = vet_variables(spec, command->argv[j], err);
-    }
-    return ok;
+    return spec_walk_names(spec, SPEC_NAMES(VARIABLES), vet_value, &(struct vetting){spec, err});
 }
 
 static bool vet_files(const struct service_spec *spec, struct vet_error *err)
@@ -164,11 +157,7 @@ static bool vet_check(const struct service_spec *spec, const struct check_spec *
         !(check->port.len ? has_port(spec, check->port) : spec->ports_n))
         return bad(err, spec->name, "its check wants port " BYTES_FMT ", which it does not have",
                    BYTES_ARG(check->port));
-    bool ok = vet_variables(spec, check->path, err);
-
-    for (uint32_t k = 0; ok && k < check->argv_n; k++)
-        ok = vet_variables(spec, check->argv[k], err);
-    return ok;
+    return true;
 }
 
 static bool vet_ports(const struct service_spec *spec, struct vet_error *err)
@@ -352,56 +341,61 @@ bool vet_cycles(const struct catalog *c, const struct apply *request, const stru
     return ok;
 }
 
-static bool has_limits(const struct service_spec *spec)
+struct level_check {
+    uint32_t level;
+    struct buf *what;
+};
+
+static bool is_understood(void *arg, const struct spec_value *value)
 {
-    return spec->limits.cpu_millis || spec->limits.memory_bytes || spec->limits.processes ||
-           spec->limits.disk_bytes;
+    const struct level_check *check = arg;
+
+    if (value->field->rule.level <= check->level)
+        return true;
+    buf_printf(check->what, "do not know %s", value->top->name);
+    if (value->field != value->top)
+        buf_printf(check->what, ".%s", value->field->name);
+    return false;
 }
 
-static bool has_exits(const struct service_spec *spec)
+bool vet_unknown_at(const struct service_spec *spec, uint32_t feature, struct buf *what)
 {
-    return spec->on_exit != ON_EXIT_RESTART || spec->before_start.argv_n ||
-           spec->before_stop.argv_n || spec->restart.unhealthy_ms;
-}
-
-const char *vet_unknown_at(const struct service_spec *spec, uint32_t feature)
-{
+    /* Values that came later than their fields, and one consequence that is worth spelling out. */
     const struct {
         bool used;
         uint32_t feature;
         const char *what;
-    } all[] = {
+    } values[] = {
         {spec_uses(spec, "$"), FEATURE_DOLLAR, "do not know ${$}"},
-        {has_limits(spec), FEATURE_LIMITS, "do not hold anything to resources.limits"},
-        {spec->job.kind != JOB_KIND_NONE, FEATURE_JOBS, "would not run it as a job"},
-        {has_exits(spec), FEATURE_EXITS,
-         "do not know on_exit, before_start, before_stop and restart.unhealthy"},
-        {spec->resources.devices || spec->apart || tags_are_said(spec), FEATURE_DEVICES,
-         "do not know resources.devices, place.apart, place.require, place.prefer and place.over"},
-        {spec->files_n || spec->artifact.url.len, FEATURE_FILES, "do not know files and artifact"},
-        {spec->partition != PARTITION_AVAILABLE, FEATURE_LEASES,
-         "would run it on each side of a cut"},
-        {spec->container.image.len, FEATURE_IMAGES, "do not know containers"},
-        {spec->scale.max > 0, FEATURE_SCALE, "do not know scale"},
-        {spec->bus.uses || spec_uses(spec, "messages"), FEATURE_BUS, "do not know messages"},
-        {spec->secrets_n, FEATURE_SECRETS, "do not know secrets"},
+        {spec_uses(spec, "messages"), FEATURE_BUS, "do not know messages"},
         {spec_uses(spec, "token"), FEATURE_ROLES, "do not know ${token}"},
-        {spec->startup || spec->liveness || spec->on_loss_n, FEATURE_HEALTH,
-         "do not know startup, liveness, and policies in needs"},
-        {spec->affinity_n, FEATURE_AFFINITY,
-         "do not know place.with, place.not_with, place.near and place.not_near"},
-        {spec->priority, FEATURE_PRIORITY, "do not know priority"},
+        {spec_uses(spec, "mesh"), FEATURE_MESH, "do not know mesh"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
          "do not know the strategies cheap and adaptive"},
-        {spec->mesh.kind != MESH_KIND_NONE || spec_uses(spec, "mesh"), FEATURE_MESH,
-         "do not know mesh"},
+        {spec->partition != PARTITION_AVAILABLE, FEATURE_LEASES,
+         "would run it on each side of a cut"},
     };
 
-    for (size_t k = 0; k < sizeof(all) / sizeof(all[0]); k++) {
-        if (all[k].used && feature < all[k].feature)
-            return all[k].what;
+    for (size_t k = 0; k < sizeof(values) / sizeof(values[0]); k++) {
+        if (values[k].used && feature < values[k].feature) {
+            buf_str(what, values[k].what);
+            return true;
+        }
     }
-    return NULL;
+    return !spec_walk(spec, is_understood, &(struct level_check){feature ? feature : 1, what});
+}
+
+static bool vet_level(const struct catalog *c, const struct service_spec *spec,
+                      struct vet_error *err)
+{
+    struct buf what = {0};
+    bool unknown = vet_unknown_at(spec, members_feature(c->members), &what);
+
+    if (unknown)
+        bad(err, spec->name, "hosts with an earlier version of Kith %s: upgrade them first",
+            buf_cstr(&what));
+    buf_deinit(&what);
+    return !unknown;
 }
 
 bool vet_becomes_job(const struct service *s, const struct service_spec *spec)
@@ -426,12 +420,7 @@ bool vet_apply(const struct catalog *c, const struct apply *request, const struc
             return bad(err, spec->name, "it is just being removed: apply again when it is gone");
         if (vet_becomes_job(s, spec))
             return bad(err, spec->name, VET_BECOMES_JOB);
-        const char *unknown = vet_unknown_at(spec, members_feature(c->members));
-
-        if (unknown)
-            return bad(err, spec->name,
-                       "hosts with an earlier version of Kith %s: upgrade them first", unknown);
-        if (!vet_spec(spec, err))
+        if (!vet_level(c, spec, err) || !vet_spec(spec, err))
             return false;
         if (!vet_mesh(c, request, spec, &err->text)) {
             err->service = spec->name;

@@ -29,8 +29,8 @@ bool vet_cycles(const struct catalog *c, const struct apply *request, const stru
 bool vet_becomes_job(const struct service *s, const struct service_spec *spec);
 #define VET_BECOMES_JOB                                                                            \
     "it runs all the time, and cannot become a job: `kith rm` it first, or take another name"
-/* What hosts of this feature level (members.h) would do wrong; NULL: nothing. */
-const char *vet_unknown_at(const struct service_spec *spec, uint32_t feature);
+/* Whether hosts of this feature level (members.h) would run it wrongly. If so, appends to *what what they lack. */
+bool vet_unknown_at(const struct service_spec *spec, uint32_t feature, struct buf *what);
 /* Something that the service needs waits for a service of this name, which it is to get. */
 bool vet_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name);
 /* The services that need this one and are to run (for rm: that are not removed), directly or not, those

@@ -12,6 +12,7 @@ unit_modules = [
     'catalog/edge_seeds',
     'catalog/mesh_addresses',
     'catalog/slots_due',
+    'catalog/spec_fields',
     'catalog/tags',
     'catalog/values',
     'commands/batches',

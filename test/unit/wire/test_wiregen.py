@@ -63,6 +63,15 @@ class Generator(unittest.TestCase):
         extra = f'[[struct]]\nname = "other"\nfields = [{text}]\n'
         self.refused(f"a.toml: struct other{says}", a=GOOD + extra)
 
+    def test_a_field_of_a_service_declares_its_rules(self):
+        spec = GOOD + '[[struct]]\nname = "service_spec"\nfields = [{id=1, name="x", %s}]\n'
+        rules = 'change="live", needs="none", level=1, names="nothing"'
+        self.refused("service_spec.x: change is missing", a=spec % 'type="bool"')
+        self.refused("leaf.id: change is missing", a=spec % f'type="struct:leaf", {rules}')
+        self.refused("needs the permission host", a=spec % f'type="bool", {rules}'.replace("nothing", "host"))
+        with Folder(a=spec % f'type="bool", {rules}') as folder:
+            self.assertEqual(folder.generate().returncode, 0)
+
     def test_same_input_same_output(self):
         with Folder(a=GOOD) as one, Folder(a=GOOD) as two:
             self.assertEqual(one.generate("a").returncode, 0)

@@ -641,6 +641,33 @@ static void a_service_gets_no_more_than_who_applies_it(void **state)
     assert_true(apply(w, "shop", talking));
 }
 
+static void whatever_names_a_thing_of_the_host_needs_the_host(void **state)
+{
+    struct world *w = *state;
+    struct service_spec program = world_mode("shop", 1, "x"), container = program;
+    struct mount_spec mount = {
+        .kind = MOUNT_KIND_HOST, .at = bytes_str("/etc"), .host = bytes_str("/etc")};
+
+    give(w, role("shop", "run service:*"));
+    program.artifact = (struct artifact_spec){
+        bytes_str("file:///etc/shadow"),
+        bytes_str("0000000000000000000000000000000000000000000000000000000000000000")};
+    assert_true(!apply(w, "shop", program) && world_refused(w, "run on node:*"));
+    program.artifact.url = bytes_str("https://example.com/shop");
+    assert_true(apply(w, "shop", program));
+
+    container.container.image = bytes_str("oci:/root/images:private");
+    assert_true(!apply(w, "shop", container) && world_refused(w, "run on node:*"));
+    container.container.image = bytes_str("redis:7");
+    container.user = bytes_str("root");
+    assert_true(apply(w, "shop", container));
+    container.container.privileged = true;
+    assert_true(!apply(w, "shop", container) && world_refused(w, "run on node:*"));
+    container.container =
+        (struct container_spec){.image = bytes_str("redis:7"), .mounts = &mount, .mounts_n = 1};
+    assert_true(!apply(w, "shop", container) && world_refused(w, "run on node:*"));
+}
+
 static void lists_have_what_one_may_see(void **state)
 {
     struct world *w = *state;
@@ -789,6 +816,7 @@ int main(void)
         STORY(without_a_right_nothing_is_changed),
         STORY(a_name_cannot_be_taken_from_another_service),
         STORY(a_service_gets_no_more_than_who_applies_it),
+        STORY(whatever_names_a_thing_of_the_host_needs_the_host),
         STORY(lists_have_what_one_may_see),
         STORY(limits_are_kept),
         STORY(a_batch_needs_what_its_commands_need),
