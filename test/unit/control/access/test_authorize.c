@@ -570,7 +570,7 @@ static void nothing_is_written_for_older_members(void **state)
     struct world *w = *state;
 
     world_crash(w, 2);
-    w->nodes[2].older = 1;
+    w->nodes[2].older = FEATURE_LEVEL - FEATURE_ROLES + 1;
     world_restart(w, 2);
     world_pass(w, KITH_SEC);
     assert_true(!put_role(w, 0, NULL, role("ci", "see *"), false) &&

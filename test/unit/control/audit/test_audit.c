@@ -163,7 +163,7 @@ static void older_members_have_to_be_upgraded_first(void **state)
 {
     struct world *w = *state;
 
-    w->nodes[2].older = 1;
+    w->nodes[2].older = FEATURE_LEVEL - FEATURE_AUDIT + 1;
     world_crash(w, 2);
     world_restart(w, 2);
     world_pass(w, 10 * KITH_MS);

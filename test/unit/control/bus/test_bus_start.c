@@ -126,7 +126,7 @@ static void test_it_waits_for_all_hosts_to_know_it(void **state)
     (void)state;
     struct world *w = world_new(2);
 
-    w->nodes[1].older = 1;
+    w->nodes[1].older = FEATURE_LEVEL - FEATURE_BUS + 1;
     world_crash(w, 1);
     world_restart(w, 1);
     start(w, 1);

@@ -257,7 +257,7 @@ static void members_of_an_earlier_version_are_waited_for(void **state)
     (void)state;
     struct world *w = with_web();
 
-    w->nodes[2].older = 1;
+    w->nodes[2].older = FEATURE_LEVEL - FEATURE_BATCHES + 1;
     world_restart(w, 2);
     world_pass(w, KITH_SEC);
     ask_batch(w, 0, &(struct batch_step){.change = CHANGE(SCALE, "web", .count = 2)}, 1,

@@ -215,7 +215,7 @@ static void test_what_readers_could_not_follow_is_refused(void **state)
     put(0, /* anew= */ false);
     assert_true(world_refused(world, "a flag's name is"));
     world_crash(world, 2);
-    world->nodes[2].older = 1;
+    world->nodes[2].older = FEATURE_LEVEL - FEATURE_FLAGS + 1;
     world_restart(world, 2);
     tick(1);
     put(0, /* anew= */ false);

@@ -172,7 +172,7 @@ static void test_hosts_of_the_release_before_refuse_a_policy(void **state)
                                    world_edges(w, "api", 2, "db:stop")};
 
     (void)state;
-    w->nodes[1].older = 1;
+    w->nodes[1].older = FEATURE_LEVEL - FEATURE_HEALTH + 1;
     world_restart(w, 1);
     world_pass(w, KITH_SEC);
     world_apply(w, 0, specs, 2);

@@ -71,7 +71,7 @@ static void test_what_does_not_change_the_process_does_not_restart_it(void **sta
     struct instance *i;
 
     spec.check.every_ms = 500;
-    spec.stop.grace_ms = 1000;
+    spec.stop.after_ms = 2000;
     spec.count = 4;
     world_apply(w, 0, &spec, 1);
     world_until(w, world_healthy(w, 0, "api") == 4, 5 * KITH_SEC);

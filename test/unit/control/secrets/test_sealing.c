@@ -187,7 +187,7 @@ static void test_what_is_refused(void **state)
     drop(w, 0, "pw");
     assert_int_equal(w->reply_kind, WIRE_DONE);
     world_crash(w, 1);
-    w->nodes[1].older = 1;
+    w->nodes[1].older = FEATURE_LEVEL - FEATURE_SECRETS + 1;
     world_restart(w, 1);
     world_pass(w, KITH_SEC);
     put(w, 0, 0, "pw", "x");
