@@ -24,6 +24,7 @@ import scripts
 import static
 import symbols
 import verbs
+import vocabulary
 
 CASES = []
 
@@ -411,6 +412,18 @@ def what_was_changed_lately_is_looked_at(root):
 def cppcheck_finds_a_fault(root):
     plant(root, "src/base/a.c", FAULTY)
     assert "arrayIndexOutOfBounds" in static.cppcheck(root, root, ["src/base/a.c"])
+
+
+@case
+def new_text_in_the_old_vocabulary(_root):
+    def diff(path, *lines):
+        return f"diff --git a/{path} b/{path}\n--- a/{path}\n+++ b/{path}\n@@ -1 +7 @@\n" + "\n".join(lines) + "\n"
+
+    better = vocabulary.terms("folder, folders = directory\n")
+    only(vocabulary.check(diff("a.c", "+int a;", "+/* Makes the folder. */"), better), "a.c:8", "directory")
+    only(vocabulary.check(diff("a.md", "+Folders are kept."), better), "a.md:7", "directory")
+    assert vocabulary.check(diff("a.c", "+make(folder);"), better) == []
+    assert vocabulary.check(diff("a.md", "-The folder is old.", "+The folder is new."), better) == []
 
 
 def main():
