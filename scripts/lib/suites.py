@@ -18,8 +18,9 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SUITES = ["unit", "lint", "sim", "cluster", "fuzz"]
-SANITIZED = {"unit", "sim", "cluster"}  # these need build-test; lint and fuzz make what they need
-IN_REAL_TIME = {"unit", "cluster"}  # these wait for clocks and processes: they go first, the others take what is left
+SLOW = ["long"]  # run only when named, and by .ci/run
+SANITIZED = {"unit", "sim", "cluster", "long"}  # these need build-test; lint and fuzz make what they need
+IN_REAL_TIME = {"unit", "cluster", "long"}  # these wait for clocks and processes: they go first, the others take what is left
 COVERED = ["unit", "sim"]  # what --coverage runs
 SKIPPED = 77
 PATIENCE = 900  # a suite's program, by default: beside others and behind them it takes several times what it does alone
@@ -129,7 +130,7 @@ def run_program(name, command, **more):
     return tally
 
 
-def test_programs(folder, build, at_once=1):
+def test_programs(folder, build, at_once=1, pattern="test_*"):
     """Runs all test_* of a folder. One that cannot be executed has failed: it would never be run, and nobody would know."""
     def one(path):
         name = os.path.basename(path)
@@ -140,7 +141,7 @@ def test_programs(folder, build, at_once=1):
                                               "KITH_RELEASE": os.path.join(ROOT, "build")})
 
     total = Tally()
-    paths = [p for p in sorted(glob.glob(os.path.join(ROOT, folder, "test_*"))) if os.path.isfile(p)]
+    paths = [p for p in sorted(glob.glob(os.path.join(ROOT, folder, pattern))) if os.path.isfile(p)]
     paths.sort(key=lambda path: os.path.basename(path) not in FIRST)
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         for tally in pool.map(one, paths):
@@ -197,6 +198,13 @@ def suite_sim(build):
 
 def suite_cluster(build):
     return test_programs("test/cluster", build, CLUSTERS)
+
+
+def suite_long(build):
+    total = run_program("build the release", ["scripts/build", "kith-sim"])
+    total.add(test_programs("test/cluster", build, 2, "long_*"))
+    total.add(test_programs("test/sim", build, 2, "long_*"))
+    return total
 
 
 def suite_fuzz(_build):
@@ -257,8 +265,8 @@ def main(arguments):
     coverage = "--coverage" in arguments
     names = [a for a in arguments if a != "--coverage"]
     for name in names:
-        if name not in SUITES:
-            print(f"scripts/test: no suite {name}; there are: {' '.join(SUITES)}", file=sys.stderr)
+        if name not in SUITES + SLOW:
+            print(f"scripts/test: no suite {name}; there are: {' '.join(SUITES + SLOW)}", file=sys.stderr)
             return 2
     names = names or (COVERED if coverage else SUITES)
     needed = coverage or SANITIZED & set(names)
