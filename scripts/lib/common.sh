@@ -36,12 +36,21 @@ configure() {
     mv "$configure_list.new" "$configure_list"
 }
 
-# The programs of the release before, in build/released/build.
-build_released() {
-    if [ ! -e "$root/build/released" ]; then
-        git -C "$root" worktree add -q -f --detach "$root/build/released" "$(cat "$root/test/compat/released")"
+# build_release COMMIT DIRECTORY: the programs of a release, in DIRECTORY/build.
+build_release() {
+    if [ ! -e "$2" ]; then
+        git -C "$root" worktree add -q -f --detach "$2" "$1"
     fi
-    "$root/build/released/scripts/build" kithd kith kith-run
+    if [ -e "$2/src/cmd/kith_image.c" ]; then
+        "$2/scripts/build" kithd kith kith-run kith-image kith-init
+    else
+        "$2/scripts/build" kithd kith kith-run
+    fi
+}
+
+# The first release, which benchmarks compare with, in build/released/build.
+build_released() {
+    build_release "$(head -n 1 "$root/test/compat/released")" "$root/build/released"
 }
 
 # run_quietly LOG COMMAND...: shows the log only when the command fails.

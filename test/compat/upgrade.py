@@ -49,6 +49,11 @@ class Mixed(Cluster):
         return self.program_of(False, name)
 
 
+def is_first(release):
+    """Whether it is 0.1, which signs no rows and has no voter set."""
+    return " 0.1." in subprocess.run([os.path.join(release, "kithd"), "--version"], capture_output=True, text=True, check=True).stdout
+
+
 def pids(peer):
     return {i["id"]: i["pid"] for i in peer.ask("instances") if i["state"] == "running"}
 
@@ -127,7 +132,7 @@ def go_back(cluster):
     wait("these to hold the same rows", lambda: len({peer.ask("info")["digest"] for peer in upgraded}) == 1, 60)
     with open(cluster.peers[2].log, encoding="utf-8") as file:
         log = file.read()
-    expect("hosts that went back", log.count("has gone back to a version that does not sign"), 2)
+    expect("hosts that went back", log.count("has gone back to a version that does not sign"), 2 if is_first(cluster.release) else 0)
     expect("senders that are named", log.count("sends a row in the name of"), 0)
 
 
@@ -169,7 +174,8 @@ def voters_decide(cluster):
 def main():
     release = os.path.abspath(sys.argv[1])
     with Mixed(release) as cluster, Mixed(release, peers=3, net="127.2.92", secure=False) as other:
-        return story(*on(cluster, start_old, upgrade, join_old, go_back), *on(other, all_members_decide, voters_decide))
+        voting = (all_members_decide, voters_decide) if is_first(release) else (all_members_decide,)
+        return story(*on(cluster, start_old, upgrade, join_old, go_back), *on(other, *voting))
 
 
 if __name__ == "__main__":
