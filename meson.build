@@ -74,6 +74,7 @@ msgpack = dependency('msgpack')
 sodium = dependency('libsodium')
 lmdb = dependency('lmdb')
 fyaml = dependency('libfyaml')
+libyaml = dependency('yaml-0.1')
 jansson = dependency('jansson')
 pcre2 = dependency('libpcre2-8')
 zmq = dependency('libzmq')
@@ -108,7 +109,7 @@ folders = [
     'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', # layer 3
     'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
     'os', 'store', 'spec', 'view', 'query',                                   # layer 5
-    'peer', 'runtime',                                                        # layer 6
+    'peer', 'runtime', 'compose',                                             # layer 6
     'daemon', 'sim', 'client', 'profiler',                                    # layer 7
     'http', 'api/dns',                                                        # layer 8
     'api/consul', 'api/v1', 'api/ui',                                         # layer 9

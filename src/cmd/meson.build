@@ -105,6 +105,7 @@ kith_files = files(
     'kith/change.c',
     'kith/check.c',
     'kith/compat_0_1.c',
+    'kith/compose.c',
     'kith/diff.c',
     'kith/exec.c',
     'kith/files.c',
@@ -156,12 +157,13 @@ kith_files = files(
     'kith/topic.c',
     'kith/verbs.c',
     'kith/verbs_bus.c',
+    'kith/verbs_stack.c',
     'kith/verbs_trust.c',
     'kith/wait.c',
     'kithd/own_addr.c',
     '../bus/server/bus_growing.c',
 )
-kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_control_dep, kith_metrics_forecast_dep, kith_profiler_show_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium]
+kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_control_dep, kith_metrics_forecast_dep, kith_profiler_show_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
 programs += {'kith': {

@@ -19,3 +19,4 @@ fuzz_targets += {'nats': [kith_base_dep, declare_dependency(sources: files('../.
 fuzz_targets += {'schema': [kith_bus_rpc_dep]}
 fuzz_targets += {'earn': [kith_earn_dep]}
 fuzz_targets += {'rules': [kith_bus_rules_dep], 'rule_run': [kith_bus_rules_dep]}
+fuzz_targets += {'compose': [kith_compose_dep]}

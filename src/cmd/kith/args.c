@@ -117,6 +117,15 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_AFTER] = {"after", 0, FLAG_DURATION, "TIME", "have it come later, such as 10m"},
     [FLAG_PRIORITIES] = {"priorities", 0, FLAG_SWITCH, NULL,
                          "what is sent with --priority high comes first, low last"},
+    [FLAG_COMPOSE_FILE] =
+        {"compose-file", 'f', FLAG_LIST, "FILE",
+         "a Compose file; may be repeated; default: compose.yaml and its override file"},
+    [FLAG_STACK] = {"stack", 'p', FLAG_TEXT, "STACK",
+                    "the name of the stack; default: that of the Compose project"},
+    [FLAG_ENV_FILE] = {"env-file", 0, FLAG_LIST, "FILE",
+                       "variables for the Compose file; may be repeated; default: .env"},
+    [FLAG_PROFILE] = {"profile", 0, FLAG_LIST, "PROFILE",
+                      "activate a Compose profile; may be repeated"},
     [FLAG_AUTO] = {"auto", 0, FLAG_TEXT, "CLUSTER",
                    "a third one, which votes: then a takeover needs no person"},
     [FLAG_DRILL] = {"drill", 0, FLAG_DURATION, "TIME",
@@ -315,12 +324,24 @@ static int take_flag(struct args *a, int id, const char *attached, int argc, cha
     return take(a, (enum flag_id)id, attached ? attached : argv[++*at], why);
 }
 
+/* After these subcommands, -f and --file name a Compose file, as they do for Docker. */
+static int resolve_file_flag(const struct args *a, int id)
+{
+    static const char *const verbs[] = {"compose", "deploy", "down", "import", "ps"};
+
+    for (size_t i = 0; a->words_n && i < sizeof(verbs) / sizeof(*verbs); i++) {
+        if ((id == FLAG_FOLLOW || id == FLAG_FILE) && strcmp(a->words[0], verbs[i]) == 0)
+            return FLAG_COMPOSE_FILE;
+    }
+    return id;
+}
+
 static int take_long(struct args *a, int argc, char **argv, int *at, struct buf *why)
 {
     const char *text = argv[*at] + 2;
     const char *equals = strchr(text, '=');
     struct bytes name = equals ? bytes_of(text, (size_t)(equals - text)) : bytes_str(text);
-    int id = find_name(name);
+    int id = resolve_file_flag(a, find_name(name));
 
     return id < 0 ? unknown(name, why)
                   : take_flag(a, id, equals ? equals + 1 : NULL, argc, argv, at, why);
@@ -329,7 +350,7 @@ static int take_long(struct args *a, int argc, char **argv, int *at, struct buf 
 static int take_short(struct args *a, int argc, char **argv, int *at, struct buf *why)
 {
     const char *text = argv[*at] + 1;
-    int id = find_letter(*text);
+    int id = resolve_file_flag(a, find_letter(*text));
 
     if (id < 0) {
         buf_printf(why, "there is no flag -%c", *text);

@@ -11,6 +11,8 @@ const struct verb_group verb_groups[] = {
      {"alerts", "alerts ack", "alerts silence", "alerts silences", "alerts unsilence",
       "alerts rules", "alerts validate"}},
     {"Healing", {"heal", "heal on", "heal off", "heal flows", "heal validate"}},
+    {"Stacks and Compose files",
+     {"deploy", "stacks", "ps", "down", "compose config", "compose keys"}},
     {"Run services",
      {"import compose", "validate", "diff", "apply", "scale", "scale backtest", "start", "stop",
       "restart", "rm", "rename", "check", "exec", "rollout", "rollback"}},

@@ -377,18 +377,24 @@ static const struct verb verbs[] = {
     {"manual", "", 0, 0, 0, "this program's manual page, for man(1)", NULL, kith_manual},
 };
 
-#define OWN (sizeof(verbs) / sizeof(*verbs))
+static const struct verb_table own = {verbs, sizeof(verbs) / sizeof(*verbs)};
+static const struct verb_table *const tables[] = {&own, &verbs_of_bus, &verbs_of_stacks,
+                                                  &verbs_of_trust};
 
 size_t kith_verb_count(void)
 {
-    return OWN + verbs_of_bus.count + verbs_of_trust.count;
+    size_t count = 0;
+
+    for (size_t t = 0; t < sizeof(tables) / sizeof(tables[0]); t++)
+        count += tables[t]->count;
+    return count;
 }
 
 const struct verb *kith_verb_at(size_t i)
 {
-    if (i < OWN)
-        return &verbs[i];
-    i -= OWN;
-    return i < verbs_of_bus.count ? &verbs_of_bus.verbs[i]
-                                  : &verbs_of_trust.verbs[i - verbs_of_bus.count];
+    size_t t = 0;
+
+    for (; i >= tables[t]->count; t++)
+        i -= tables[t]->count;
+    return &tables[t]->verbs[i];
 }

@@ -12,6 +12,14 @@ test(
     env: test_env,
     timeout: 120,
 )
+test(
+    'cmd-compose-config',
+    find_program('/usr/bin/python3'),
+    args: [files('test_compose_config.py'), exe_kith],
+    suite: ['unit', 'cmd'],
+    env: test_env,
+    timeout: 300,
+)
 kith_env = test_env
 kith_env.set('KITH_PROGRAM', exe_kith.full_path())
 test(

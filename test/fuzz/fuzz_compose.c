@@ -1,0 +1,50 @@
+/* Any bytes as a Compose project: the result is a model or an error, never a crash or unbounded growth.
+ * A form feed separates the files: compose.yaml, then the one text that every other path contains. */
+#include "compose/model_json.h"
+
+#include <assert.h>
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static int read_file(void *arg, const char *path, struct buf *ret)
+{
+    const struct bytes *text = (const struct bytes *)arg + (strcmp(path, "/app/compose.yaml") != 0);
+
+    buf_append(ret, text->data, text->len);
+    return 0;
+}
+
+static enum compose_file_type file_type(void *arg, const char *path)
+{
+    const struct bytes *other = (const struct bytes *)arg + 1;
+
+    if (strcmp(path, "/app/.env") == 0)
+        return other->len % 2 ? COMPOSE_REGULAR : COMPOSE_ABSENT;
+    return (enum compose_file_type)(strlen(path) % 4);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const uint8_t *split = size ? memchr(data, '\f', size) : NULL;
+    size_t first = split ? (size_t)(split - data) : size;
+    struct bytes texts[] = {bytes_of(data, first),
+                            split ? bytes_of(split + 1, size - first - 1) : (struct bytes){0}};
+    struct compose_options options = {
+        .files = {read_file, file_type, texts},
+        .working_directory = "/app",
+        .environment = (const char *const[]){"A=a", "EMPTY=", "HOME=/home/a", NULL},
+        .paths = {(const char *const[]){"compose.yaml"}, 1},
+    };
+    struct arena mem = {0};
+    struct compose_context c = {.mem = &mem};
+    struct compose_project project;
+    bool loaded = compose_load(&project, &c, &options);
+
+    assert(loaded == (c.errors.len == 0));
+    if (loaded)
+        json_decref(compose_model_json(&project, &mem));
+    compose_context_deinit(&c);
+    arena_deinit(&mem);
+    return 0;
+}
