@@ -178,6 +178,7 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_SIGNAL:
     case EFFECT_LEASE:
     case EFFECT_CLEAN:
+    case EFFECT_DISCARD:
     case EFFECT_READ_LOG:
     case EFFECT_READ_ZONE:
     case EFFECT_EXEC:

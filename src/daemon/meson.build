@@ -52,6 +52,7 @@ kith_daemon_sources = files(
     'probe/checkplan.c',
     'probe/checks.c',
     'supervise/execs.c',
+    'supervise/discards.c',
     'supervise/procs.c',
     'supervise/procs_find.c',
     'supervise/procs_folder.c',

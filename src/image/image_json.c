@@ -1,6 +1,6 @@
 #include "image/image_json.h"
 
-#include "runtime/container.h"
+#include "base/capabilities.h"
 #include "wire/text.h"
 
 #include <jansson.h>
@@ -165,7 +165,13 @@ static bool is_older(const char *kernel)
     return own_major < major || (own_major == major && own_minor < minor);
 }
 
-static bool applies(const json_t *rule)
+static bool is_among(const json_t *capability, uint64_t set)
+{
+    return json_is_string(capability) &&
+           (capabilities_parse(bytes_str(json_string_value(capability))) & set);
+}
+
+static bool applies(const json_t *rule, uint64_t capabilities)
 {
     const json_t *in = json_object_get(rule, "includes"), *out = json_object_get(rule, "excludes");
     const json_t *arches = json_object_get(in, "arches"), *caps = json_object_get(in, "caps");
@@ -176,12 +182,12 @@ static bool applies(const json_t *rule)
         is_older(json_string_value(json_object_get(in, "minKernel"))))
         return false;
     for (size_t i = 0; i < json_array_size(caps); i++) {
-        if (!container_may(json_string_value(json_array_get(caps, i))))
+        if (!is_among(json_array_get(caps, i), capabilities))
             return false;
     }
     caps = json_object_get(out, "caps");
     for (size_t i = 0; i < json_array_size(caps); i++) {
-        if (container_may(json_string_value(json_array_get(caps, i))))
+        if (is_among(json_array_get(caps, i), capabilities))
             return false;
     }
     return true;
@@ -223,7 +229,7 @@ static json_t *architectures(const json_t *profile)
     return json_array();
 }
 
-int image_json_seccomp(struct buf *out, const char *path, struct buf *why)
+int image_json_seccomp(struct buf *out, const char *path, uint64_t capabilities, struct buf *why)
 {
     static const char *const of_profile[] = {"defaultAction", "defaultErrnoRet", NULL};
     static const char *const of_rule[] = {"names", "action", "errnoRet", "args", NULL};
@@ -235,7 +241,7 @@ int image_json_seccomp(struct buf *out, const char *path, struct buf *why)
     const json_t *all = json_object_get(profile, "syscalls");
 
     for (size_t i = 0; i < json_array_size(all); i++) {
-        if (applies(json_array_get(all, i)))
+        if (applies(json_array_get(all, i), capabilities))
             json_array_append_new(rules, pick(json_array_get(all, i), of_rule));
     }
     json_object_set_new(ret, "architectures", architectures(profile));

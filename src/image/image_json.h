@@ -15,6 +15,6 @@ int image_json_config(struct image_config *ret, char digest[IMAGES_DIGEST_MAX], 
                       struct arena *mem, struct buf *why);
 
 /* The profile at `path` for this machine and the capabilities that containers have, as runc wants it. As above. */
-int image_json_seccomp(struct buf *out, const char *path, struct buf *why);
+int image_json_seccomp(struct buf *out, const char *path, uint64_t capabilities, struct buf *why);
 
 #endif

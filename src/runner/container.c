@@ -1,10 +1,13 @@
 #include "runner/container.h"
 
+#include "base/capabilities.h"
 #include "os/logfmt.h"
 #include "runner/child.h"
+#include "runner/devices.h"
 #include "runner/fetch.h"
+#include "runner/mounts.h"
 #include "runner/secrets.h"
-#include "runner/volume.h"
+#include "runner/tool.h"
 #include "runtime/boxcall.h"
 #include "runtime/confine.h"
 #include "runtime/container.h"
@@ -20,23 +23,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <sys/wait.h>
+#include <termios.h>
 #include <unistd.h>
-
-#define NO_PROGRAM 127
 
 struct start { /* what the steps of a start have in common */
     struct box *box;
     const struct run_intent *intent;
     struct arena *mem;
-    char *data, *store, *id;
-    int listener, output; /* for the container */
+    char *data, *id;
+    char *writable; /* the directory of its writable layer, relative to the container's */
+    struct fetch_order order;
+    int listener, input, output; /* for the container */
     char *why;
     size_t why_size;
 };
@@ -47,35 +51,6 @@ static int fail(const struct start *s, int rc, const char *what)
     return rc;
 }
 
-/* ---- programs of this host ---- */
-
-/* With fds[i] as descriptor i. Its exit status; NO_PROGRAM: there is none. */
-static int run_tool(char *const argv[], const int *fds, int fds_n)
-{
-    int status = -1;
-    pid_t parent = getpid(), pid = fork();
-    if (pid == 0) {
-        sigset_t none;
-        sigemptyset(&none);
-        sigprocmask(SIG_SETMASK, &none, NULL);
-        prctl(PR_SET_PDEATHSIG, SIGKILL);
-        for (int i = 0; i < fds_n; i++)
-            dup2(fds[i], i);
-        if (getppid() == parent)
-            execvp(argv[0], argv);
-        _exit(NO_PROGRAM);
-    }
-    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128;
-}
-
-static void remove_all(const char *path)
-{
-    char *argv[] = {"rm", "-rf", "--one-file-system", "--", (char *)path, NULL};
-    run_tool(argv, NULL, 0);
-}
-
 /* What a kith-run that was killed has left: its processes ended with it. */
 static void clean(const struct start *s)
 {
@@ -84,8 +59,8 @@ static void clean(const struct start *s)
     if (access(s->box->dir, F_OK) != 0)
         return;
     if (access(arena_printf(s->mem, "%s/%s", runc, s->id), F_OK) == 0)
-        run_tool(argv, NULL, 0);
-    remove_all(s->box->dir);
+        tool_wait(argv, NULL, 0);
+    tool_remove(s->box->dir);
 }
 
 /* Those whose kith-run was killed, and that did not start here again: nobody has the lock of their run directories. */
@@ -112,20 +87,47 @@ static void clean_others(struct box *b)
 
 /* ---- its folder ---- */
 
-static int make_folder(const struct start *s)
+/* The layer that an earlier run left is reused if the version and the image are the same. */
+static int open_kept_layer(struct start *s)
 {
-    static const char *const names[] = {"upper", "work", "root", "runc"};
+    char *dir = arena_printf(s->mem, "%s/" CONTAINER_WRITABLE "/%s", s->data, s->id);
+    struct bytes version = bytes_str(arena_printf(
+        s->mem, "%s %s\n", ulid_text(&s->intent->version).s, strrchr(s->box->image.dir, '/') + 1));
+    s->writable = arena_printf(s->mem, "../../" CONTAINER_WRITABLE "/%s", s->id);
+    if (bytes_equal(rundir_read(dir, "version", s->mem), version))
+        return 0;
+    tool_remove(dir);
+    mkdir(arena_printf(s->mem, "%s/" CONTAINER_WRITABLE, s->data), 0700);
+    if (mkdir(dir, 0700) != 0 || rundir_write(dir, "version", version, /* sync= */ false) != 0)
+        return fail(s, CHILD_HOST, dir);
+    return 0;
+}
+
+static char *writable_path(const struct start *s, const char *name)
+{
+    return arena_printf(s->mem, "%s/%s/%s", s->box->dir, s->writable, name);
+}
+
+static int make_folder(struct start *s)
+{
     struct stat root;
     clean(s);
     mkdir(arena_printf(s->mem, "%s/boxes", s->data), 0711);
-    if (mkdir(s->box->dir, 0711) != 0)
+    if (mkdir(s->box->dir, 0711) != 0 ||
+        mkdir(arena_printf(s->mem, "%s/root", s->box->dir), 0755) != 0 ||
+        mkdir(arena_printf(s->mem, "%s/runc", s->box->dir), 0755) != 0)
         return fail(s, CHILD_HOST, s->box->dir);
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (mkdir(arena_printf(s->mem, "%s/%s", s->box->dir, names[i]), 0755) != 0)
-            return fail(s, CHILD_HOST, s->box->dir);
+    s->writable = ".";
+    int rc = ulid_is_zero(&s->intent->version) ? 0 : open_kept_layer(s);
+    if (rc != 0)
+        return rc;
+    char *upper = writable_path(s, "upper");
+    mkdir(writable_path(s, "work"), 0755);
+    if (access(upper, F_OK) == 0)
+        return 0;
     /* The container's / has the owner and mode of the upper one. */
-    char *upper = arena_printf(s->mem, "%s/upper", s->box->dir);
-    if (stat(arena_printf(s->mem, "%s/root", s->box->image.dir), &root) != 0 ||
+    if (mkdir(upper, 0755) != 0 ||
+        stat(arena_printf(s->mem, "%s/root", s->box->image.dir), &root) != 0 ||
         chmod(upper, root.st_mode & 07777) != 0 || chown(upper, root.st_uid, root.st_gid) != 0)
         return fail(s, CHILD_HOST, upper);
     return 0;
@@ -137,7 +139,8 @@ static int mount_root(const struct start *s)
 {
     const char *digest = strrchr(s->box->image.dir, '/') + 1;
     char *options =
-        arena_printf(s->mem, "lowerdir=../../images/%s/root,upperdir=upper,workdir=work", digest);
+        arena_printf(s->mem, "lowerdir=../../images/%s/root,upperdir=%s/upper,workdir=%s/work",
+                     digest, s->writable, s->writable);
     int rc = 0, before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
         chdir(s->box->dir) != 0 || mount("kith", "root", "overlay", 0, options) != 0)
@@ -158,54 +161,141 @@ static bool is_spared(void)
     return got > 0 && text[0] == '-';
 }
 
+static uint64_t grantable_capabilities(void)
+{
+    uint64_t set = 0;
+    for (unsigned number = 0; number < CAPABILITIES_COUNT; number++)
+        set |= (uint64_t)(prctl(PR_CAPBSET_READ, number) == 1) << number;
+    return set;
+}
+
+static int find_user(const struct start *s, const char *root, struct container_user *ret)
+{
+    const struct container_spec *spec = &s->intent->container;
+    struct bytes user = s->intent->user.len > 0 ? s->intent->user : s->box->image.config.user;
+    struct buf why = {0};
+    int rc = container_find_user(ret, root, arena_str(s->mem, user), &why);
+    for (uint32_t i = 0; rc == 0 && i < spec->groups_n; i++)
+        rc = container_add_group(ret, root, arena_str(s->mem, spec->groups[i]), &why);
+    if (rc != 0)
+        snprintf(s->why, s->why_size, "%s", buf_cstr(&why));
+    buf_deinit(&why);
+    return rc != 0 ? CHILD_WRONG : 0;
+}
+
+/* Makes everything on this host that the configuration refers to. */
+static int prepare(const struct start *s, struct container_plan *plan)
+{
+    const struct container_spec *spec = &s->intent->container;
+    const struct container_user *who = plan->user;
+    struct mounts_order mounts = {.intent = s->intent,
+                                  .secrets = s->box->secrets,
+                                  .user = who,
+                                  .data = s->data,
+                                  .box = s->box->dir,
+                                  .root = plan->root,
+                                  .content = writable_path(s, "content"),
+                                  .mem = s->mem,
+                                  .why = s->why,
+                                  .why_size = s->why_size};
+    int rc = files_begin_boxed(s->box->files, plan->root, who->uid, who->gid, s->why, s->why_size);
+    if (rc == 0)
+        rc = mounts_prepare(&mounts, &plan->mounts, &plan->mounts_n);
+    if (rc == 0)
+        rc = devices_find(spec, &plan->devices, &plan->devices_n, s->mem, s->why, s->why_size);
+    if (rc == 0)
+        rc = secrets_put_files(s->box->secrets, who->uid, who->gid, s->why, s->why_size);
+    if (rc == 0 && !spec->privileged && !spec->unconfined)
+        rc = fetch_seccomp(&plan->seccomp, &s->order,
+                           container_capabilities(spec, plan->netns != NULL), s->mem, s->why,
+                           s->why_size);
+    return rc;
+}
+
 static int write_config(const struct start *s)
 {
-    const struct image_config *image = &s->box->image.config;
-    struct bytes user = s->intent->user.len > 0 ? s->intent->user : image->user;
     struct container_user who;
     struct rlimit files = {0};
-    struct buf text = {0}, why = {0};
+    struct buf text = {0};
     const struct bytes *argv;
-    const char *const *volumes;
     char cgroup[PATH_MAX];
-    if (container_argv(s->intent, image, &argv, s->mem) == 0) {
+    getrlimit(RLIMIT_NOFILE, &files);
+    struct container_plan plan = {
+        .intent = s->intent,
+        .image = &s->box->image.config,
+        .user = &who,
+        .root = arena_printf(s->mem, "%s/root", s->box->dir),
+        .init = fetch_beside(s->mem, "kith-init"),
+        .cgroup = cgroup,
+        .secrets = runsecrets_have_files(s->box->secrets)
+                       ? runsecrets_folder(&s->intent->instance, s->mem)
+                       : NULL,
+        .grantable = grantable_capabilities(),
+        .open_files_most = files.rlim_max,
+        .spared = is_spared(),
+    };
+    if (container_argv(s->intent, plan.image, &argv, s->mem) == 0) {
         snprintf(s->why, s->why_size, "the image names no program: write run.exec");
         return CHILD_WRONG;
     }
-    char *root = arena_printf(s->mem, "%s/root", s->box->dir);
-    if (container_find_user(&who, root, arena_str(s->mem, user), &why) != 0) {
-        snprintf(s->why, s->why_size, "%s", buf_cstr(&why));
-        buf_deinit(&why);
-        return CHILD_WRONG;
-    }
-    int rc = files_begin_boxed(s->box->files, root, who.uid, who.gid, s->why, s->why_size);
+    int rc = find_user(s, plan.root, &who);
     if (rc == 0)
-        rc = volume_folders(&volumes, s->intent, root, &who, s->mem, s->why, s->why_size);
-    if (rc == 0)
-        rc = secrets_put_files(s->box->secrets, who.uid, who.gid, s->why, s->why_size);
+        rc = prepare(s, &plan);
     if (rc != 0)
         return rc;
     if (confine_place(cgroup, "", s->id) != 0)
         return fail(s, CHILD_HOST, "this host has no control groups for it");
-    getrlimit(RLIMIT_NOFILE, &files);
-    container_config(&text, &(struct container_plan){
-                                .intent = s->intent,
-                                .image = image,
-                                .user = &who,
-                                .root = root,
-                                .init = fetch_beside(s->mem, "kith-init"),
-                                .cgroup = cgroup,
-                                .volumes = volumes,
-                                .secrets = runsecrets_have_files(s->box->secrets)
-                                               ? runsecrets_folder(&s->intent->instance, s->mem)
-                                               : NULL,
-                                .seccomp = rundir_read(s->store, IMAGES_SECCOMP, s->mem),
-                                .open_files_most = files.rlim_max,
-                                .spared = is_spared(),
-                            });
+    container_config(&text, &plan);
     rc = rundir_write(s->box->dir, "config.json", buf_bytes(&text), /* sync= */ false);
     buf_deinit(&text);
     return rc != 0 ? fail(s, CHILD_HOST, "cannot write its configuration") : 0;
+}
+
+/* ---- its standard streams ---- */
+
+static int open_terminal(struct start *s)
+{
+    struct termios mode;
+    s->box->output = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (s->box->output < 0 || unlockpt(s->box->output) != 0)
+        return 1;
+    s->output = ioctl(s->box->output, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (s->output < 0 || tcgetattr(s->output, &mode) != 0)
+        return 1;
+    mode.c_oflag &= ~(tcflag_t)ONLCR; /* the log has plain line ends */
+    s->input = fcntl(s->output, F_DUPFD_CLOEXEC, 0);
+    return s->input < 0 || tcsetattr(s->output, TCSANOW, &mode) != 0;
+}
+
+static int open_pipes(struct start *s)
+{
+    int output[2], input[2];
+    if (pipe2(output, O_CLOEXEC) != 0)
+        return 1;
+    s->box->output = output[0];
+    s->output = output[1];
+    if (!s->intent->container.stdin_open) {
+        s->input = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    } else if (pipe2(input, O_CLOEXEC) == 0) {
+        s->input = input[0];
+        s->box->input = input[1];
+    }
+    /* A program that has dropped root reopens /dev/stdout. No path outside /proc leads to the pipe. */
+    return s->input < 0 || fchmod(s->output, 0666) != 0;
+}
+
+static int open_streams(struct start *s)
+{
+    if ((s->intent->container.tty ? open_terminal(s) : open_pipes(s)) != 0 ||
+        fcntl(s->box->output, F_SETFL, O_NONBLOCK) != 0)
+        return fail(s, CHILD_HOST, "cannot open its standard streams");
+    return 0;
+}
+
+static void close_open(int fd)
+{
+    if (fd >= 0)
+        close(fd);
 }
 
 /* ---- kith-init ---- */
@@ -258,10 +348,8 @@ static int run_runc(const struct start *s, pid_t *ret_pid)
                     (char *)dir,
                     s->id,
                     NULL};
-    int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    int status = run_tool(argv, (int[]){null, s->output, s->output, s->listener}, 4);
-    close(null);
-    if (status == NO_PROGRAM) {
+    int status = tool_wait(argv, (int[]){s->input, s->output, s->output, s->listener}, 4);
+    if (status == TOOL_ABSENT) {
         snprintf(s->why, s->why_size, "this host cannot run containers: it has no runc");
         return CHILD_HOST;
     }
@@ -274,7 +362,9 @@ static int run_runc(const struct start *s, pid_t *ret_pid)
 static int make(struct start *s)
 {
     const struct container_spec *spec = &s->intent->container;
-    int rc = make_folder(s);
+    int rc = open_streams(s);
+    if (rc == 0)
+        rc = make_folder(s);
     if (rc == 0)
         rc = mount_root(s);
     if (rc == 0)
@@ -294,12 +384,13 @@ static int make(struct start *s)
 int box_make(struct box *b, const char *dir, const struct run_intent *intent, int signals,
              fetch_tell *tell, char *why, size_t why_size)
 {
-    int output[2], rc;
     struct start s = {.box = b,
                       .intent = intent,
                       .mem = &b->mem,
                       .data = arena_printf(&b->mem, "%s", dir),
                       .listener = -1,
+                      .input = -1,
+                      .output = -1,
                       .why = why,
                       .why_size = why_size};
     umask(022);
@@ -312,26 +403,21 @@ int box_make(struct box *b, const char *dir, const struct run_intent *intent, in
     *name = '\0';
     s.id = name + 1;
     *strrchr(s.data, '/') = '\0';
-    s.store = arena_printf(&b->mem, "%s/images", s.data);
-    b->control = b->output = -1;
-    struct fetch_order order = {.store = s.store,
-                                .reference = intent->container.image,
-                                .most_bytes = intent->image_bytes,
-                                .signals = signals,
-                                .tell = tell};
-    rc = fetch_image(&b->image, &order, &b->mem, why, why_size);
+    b->control = b->input = b->output = -1;
+    b->direct = container_is_direct(&intent->container);
+    s.order = (struct fetch_order){.store = arena_printf(&b->mem, "%s/images", s.data),
+                                   .reference = intent->container.image,
+                                   .most_bytes = intent->image_bytes,
+                                   .signals = signals,
+                                   .tell = tell};
+    int rc = fetch_image(&b->image, &s.order, &b->mem, why, why_size);
     if (rc != 0)
         return rc;
     snprintf(b->dir, sizeof b->dir, "%s/boxes/%s", s.data, s.id);
-    if (pipe2(output, O_CLOEXEC) < 0)
-        return fail(&s, CHILD_HOST, "no pipe");
-    fcntl(output[0], F_SETFL, O_NONBLOCK);
-    s.output = output[1];
-    b->output = output[0];
     rc = make(&s);
-    close(output[1]);
-    if (s.listener >= 0)
-        close(s.listener);
+    close_open(s.input);
+    close_open(s.output);
+    close_open(s.listener);
     if (rc != 0)
         box_end(b, NULL);
     return rc;
@@ -343,7 +429,12 @@ int box_start(struct box *b, pid_t *ret_pid, int *ret_output, char *why, size_t 
     char answer[512];
     ssize_t got = send(b->control, (char[]){BOXCALL_GO}, 1, MSG_NOSIGNAL);
     got = got == 1 ? recv(b->control, answer, sizeof answer - 1, 0) : 0;
-    if (got > 0 && answer[0] == BOXCALL_UP) {
+    bool up = got > 0 && answer[0] == BOXCALL_UP;
+    if (up && b->direct) {
+        got = recv(b->control, answer, sizeof answer - 1, 0);
+        up = got <= 0;
+    }
+    if (up) {
         *ret_pid = b->pid;
         *ret_output = b->output;
         b->output = -1;
@@ -364,11 +455,12 @@ void box_end(struct box *b, int64_t *status)
             *status = end.signal != 0 ? -(int64_t)end.signal : end.status;
         struct start s = {.box = b, .mem = &b->mem, .id = strrchr(b->dir, '/') + 1};
         umount2(arena_printf(&b->mem, "%s/root", b->dir), MNT_DETACH);
+        mounts_release(b->dir, &b->mem);
         clean(&s);
         clean_others(b);
-        close(b->control);
-        if (b->output >= 0)
-            close(b->output);
+        close_open(b->control);
+        close_open(b->input);
+        close_open(b->output);
         close(b->image.lock_fd);
     }
     b->dir[0] = '\0';

@@ -6,6 +6,9 @@
  * DATA/boxes/INSTANCE/ is its folder: what it writes into its own files lies there, above the image's, and is gone
  * after the run; what is to stay is in volumes. Its files are mounted for kith-run and the container alone, so that
  * they go with their last process, whatever happens. Its first process is kith-init, a child of kith-run.
+ *
+ * A container in a stack keeps its writable layer between runs, as with Docker. That layer is in DATA/writable/INSTANCE/
+ * until the version changes or the instance leaves the host.
  */
 #include "base/arena.h"
 #include "runner/fetch.h"
@@ -19,6 +22,8 @@ struct box {
     char dir[PATH_MAX]; /* empty: there is none */
     int control;        /* to kith-init, see runtime/boxcall.h */
     pid_t pid;          /* of kith-init */
+    bool direct;        /* the program replaces kith-init */
+    int input;          /* holds its standard input open; -1: it is not */
     int output;         /* what is printed in it */
     struct image image;
     struct files *files;               /* given: what it finds in its own */

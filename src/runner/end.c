@@ -47,7 +47,7 @@ static void ask(struct end *e, int signal, enum end_by by, kith_time now_us)
     if (by == END_BY_KITHD && now_us < e->until_us)
         return;
     if (by != END_BY_SYSTEM)
-        kill(group ? -e->first : e->first, signal);
+        kill(group && !e->boxed ? -e->first : e->first, signal);
     e->signal = signal;
     e->rest_told = by == END_BY_SYSTEM;
     e->until_us = now_us + grace_us(e);

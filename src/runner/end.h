@@ -39,7 +39,7 @@ enum end_by end_sender(uint32_t pid);
 struct end { /* a zeroed one with `first` is valid */
     pid_t first;
     struct stop_policy stop; /* of the instance; zero: not known */
-    bool boxed;              /* it is kith-init, which tells the others in its container */
+    bool boxed;              /* it is process 1 of a container, and the only one to get signals */
     bool first_ended, killing;
     int signal;         /* that it was last asked to end with; 0: never */
     bool rest_told;     /* so was what has left the first one's group */

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -134,4 +135,22 @@ int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *me
     }
     snprintf(why, why_size, BYTES_FMT " was fetched, and is not there", BYTES_ARG(o->reference));
     return CHILD_HOST;
+}
+
+int fetch_seccomp(struct bytes *ret, const struct fetch_order *o, uint64_t capabilities,
+                  struct arena *mem, char *why, size_t why_size)
+{
+    char name[IMAGES_SECCOMP_NAME_MAX];
+    char *const argv[] = {fetch_beside(mem, "kith-image"), "seccomp",
+                          arena_printf(mem, "%s", o->store),
+                          arena_printf(mem, "%" PRIx64, capabilities), NULL};
+    images_seccomp_name(name, capabilities);
+    *ret = rundir_read(o->store, name, mem);
+    if (ret->len > 0)
+        return 0;
+    int rc = bring(argv, o->signals, o->tell, why, why_size);
+    *ret = rundir_read(o->store, name, mem);
+    if (rc == 0 && ret->len == 0)
+        snprintf(why, why_size, "cannot read the seccomp filter %s/%s", o->store, name);
+    return ret->len > 0 ? 0 : CHILD_HOST;
 }

@@ -21,4 +21,8 @@ struct fetch_order {
 int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
                 size_t why_size);
 
+/* The seccomp filter for a container with these capabilities, in mem. 0, or as child_start(). */
+int fetch_seccomp(struct bytes *ret, const struct fetch_order *o, uint64_t capabilities,
+                  struct arena *mem, char *why, size_t why_size);
+
 #endif

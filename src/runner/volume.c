@@ -1,17 +1,19 @@
 #include "runner/volume.h"
 
 #include "runner/child.h"
+#include "runner/tool.h"
 #include "runtime/container.h"
+#include "runtime/storage.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 /* All folders of a path but the last. */
@@ -35,24 +37,53 @@ static int open_in(const char *root, const char *at)
     return (int)fd;
 }
 
+/* Also gives `to` the owner and mode of the source directory. */
 static int copy(int from, char *to)
 {
-    char source[32];
-    char *argv[] = {"cp", "-a", "--reflink=auto", source, to, NULL};
-    int status = -1;
-    snprintf(source, sizeof source, "/proc/self/fd/%d/.", from);
-    pid_t pid = fork();
-    if (pid == 0) {
-        sigset_t none;
-        sigemptyset(&none);
-        sigprocmask(SIG_SETMASK, &none, NULL);
-        fcntl(from, F_SETFD, 0);
-        execvp(argv[0], argv);
-        _exit(127);
+    return tool_wait((char *[]){"cp", "-a", "--reflink=auto", "/proc/self/fd/0/.", to, NULL}, &from,
+                     1);
+}
+
+static bool is_empty(const char *path)
+{
+    DIR *d = opendir(path);
+    bool empty = d != NULL;
+    for (const struct dirent *e; empty && (e = readdir(d)) != NULL;)
+        empty = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
+    if (d != NULL)
+        closedir(d);
+    return empty;
+}
+
+/* In place, because another container may have mounted the empty directory. The file `filling` marks a copy that did not
+ * finish: no container has started on that, and it is repeated. */
+static int fill_locked(int dir, char *files, int from)
+{
+    if (faccessat(dir, "filling", F_OK, 0) != 0 && !is_empty(files))
+        return 0;
+    if ((mknodat(dir, "filling", S_IFREG | 0600, 0) != 0 && errno != EEXIST) || fsync(dir) != 0)
+        return 1;
+    if (copy(from, files) != 0) {
+        errno = EIO;
+        return 1;
     }
-    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    return status;
+    return syncfs(dir) != 0 || unlinkat(dir, "filling", 0) != 0 || fsync(dir) != 0;
+}
+
+int volume_fill(const char *volume, const char *root, const char *at, struct arena *mem)
+{
+    int from = open_in(root, at);
+    if (from < 0)
+        return 0; /* the image has no directory there */
+    int dir = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = dir < 0 || flock(dir, LOCK_EX) != 0 ||
+             fill_locked(dir, arena_printf(mem, "%s/" STORAGE_VOLUME_FILES, volume), from) != 0;
+    int error = errno;
+    if (dir >= 0)
+        close(dir);
+    close(from);
+    errno = error;
+    return rc;
 }
 
 /* A new one is filled aside, and has its name once it is complete. 0, or 1 with errno. */

@@ -12,12 +12,17 @@
  *                       BOXCALL_FAILED   and why not: a text
  *                       BOXCALL_ENDED    and struct boxcall_end
  *
+ * With BOXCALL_DIRECT as its first argument kith-init replaces itself with the program, and leaves a child to serve the
+ * calls. It then answers BOXCALL_GO with BOXCALL_UP before the exec. BOXCALL_FAILED follows if that fails; else the
+ * connection closes.
+ *
  * Closing a connection ends what was run over it, and all that this has started.
  */
 #include <stdint.h>
 
-#define BOXCALL_FD  3
-#define BOXCALL_MAX 65536
+#define BOXCALL_FD     3
+#define BOXCALL_MAX    65536
+#define BOXCALL_DIRECT "direct"
 
 enum boxcall {
     BOXCALL_SET = 's',

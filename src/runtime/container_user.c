@@ -102,3 +102,20 @@ int container_find_user(struct container_user *ret, const char *root, const char
         return 0;
     return 1;
 }
+
+int container_add_group(struct container_user *user, const char *root, const char *group,
+                        struct buf *why)
+{
+    struct container_user found = {0};
+
+    if (!find_groups(&found, root, group, "")) {
+        buf_printf(why, "the image has no group \"%s\"", group);
+        return 1;
+    }
+    if (user->groups_n == CONTAINER_GROUPS_MAX) {
+        buf_printf(why, "its user would have more than %d groups", CONTAINER_GROUPS_MAX);
+        return 1;
+    }
+    user->groups[user->groups_n++] = found.gid;
+    return 0;
+}

@@ -113,6 +113,14 @@ bool images_find(struct image *ret, const char *store, struct bytes reference, s
     return false;
 }
 
+void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities)
+{
+    struct stat st;
+
+    snprintf(ret, IMAGES_SECCOMP_NAME_MAX, "seccomp-%" PRIx64 "-%" PRIx64 ".json", capabilities,
+             stat(IMAGES_SECCOMP_PROFILE, &st) == 0 ? (uint64_t)st.st_mtime : 0);
+}
+
 int images_name(const char *store, struct bytes reference, const char *digest)
 {
     char path[PATH_MAX];

@@ -8,7 +8,7 @@
  *     DIGEST/root/      the image's files, never written to again
  *     DIGEST/config     struct image_config; whoever runs the image has a shared lock on it
  *     new-KEY/          what is being fetched. It takes its name once it is complete and on disk
- *     seccomp.json      the calls that containers may make, as runc wants it
+ *     seccomp-*.json    the system calls that a container with some capabilities may make, as runc wants them
  *
  * A reference is kept as it was fetched first, as in Compose: `nginx:1.25` is not looked up again. A layout
  * (oci:PATH:TAG) is known by its index too, so what is built anew there is another image.
@@ -18,8 +18,11 @@
 
 #include <limits.h>
 
-#define IMAGES_OCI     "oci:"
-#define IMAGES_SECCOMP "seccomp.json"
+#define IMAGES_OCI "oci:"
+
+#define IMAGES_SECCOMP_PROFILE                                                                     \
+    "/usr/share/containers/seccomp.json" /* of containers-common, which skopeo needs */
+#define IMAGES_SECCOMP_NAME_MAX 64
 
 /* An artifact of a program that runs without a container lies there, too: "artifact:SUM:URL" is its reference. */
 #define IMAGES_ARTIFACT   "artifact:"
@@ -42,6 +45,9 @@ bool images_find(struct image *ret, const char *store, struct bytes reference, s
 /* The folder's name that an artifact has in a store, where root/ has its files. False: the reference is no
  * artifact's. */
 bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX]);
+
+/* The file of the filter for these capabilities. The name changes when the host gets a new profile. */
+void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities);
 
 /* From now on `reference` stands for what is in DIGEST. 0, or 1 with errno. */
 int images_name(const char *store, struct bytes reference, const char *digest);

@@ -295,6 +295,8 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_CLEAN:
         sim_procs_clean(s->procs, &e->clean);
         break;
+    case EFFECT_DISCARD: /* simulated processes have no writable layer */
+        break;
     case EFFECT_CHECK:
         execute_check(s, &e->check, now_us);
         break;

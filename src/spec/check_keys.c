@@ -72,6 +72,10 @@ static const struct schema_key check_keys[] = {
     {"timeout", "timeout: 500ms", SCHEMA_DURATION_MS, FIELD(timeout_ms), .min = 1, .max = DAY_MS},
     {"fail", "fail: 3", SCHEMA_U32, FIELD(fail), .min = 1, .max = 1000},
     {"pass", "pass: 1", SCHEMA_U32, FIELD(pass), .min = 1, .max = 1000},
+    {"start_period", "start_period: 30s", SCHEMA_DURATION_MS, FIELD(start_period_ms),
+     .max = DAY_MS},
+    {"start_every", "start_every: 500ms", SCHEMA_DURATION_MS, FIELD(start_every_ms), .min = 50,
+     .max = DAY_MS},
 };
 const struct schema check_schema = {"check", "check.", check_keys, SCHEMA_COUNT(check_keys)};
 

@@ -1,6 +1,7 @@
 #include "spec/container_keys.h"
 
 #include "base/variables.h"
+#include "spec/container_settings.h"
 
 #include <string.h>
 
@@ -186,6 +187,10 @@ bool container_has_data(const struct container_spec *container)
         if (!container->volumes[i].host.len)
             return true;
     }
+    for (uint32_t i = 0; i < container->mounts_n; i++) {
+        if (container->mounts[i].kind == MOUNT_KIND_SLOT)
+            return true;
+    }
     return false;
 }
 
@@ -234,6 +239,8 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
         want_image(c, yaml_get(run, "workdir"), "run.workdir");
         want_image(c, yaml_get(run, "hosts"), "run.hosts");
         want_image(c, yaml_get(document, "volumes"), "volumes");
+        want_image(c, yaml_get(document, "mounts"), "mounts");
+        want_image(c, yaml_get(document, "container"), "container");
         for (uint32_t i = 0; i < spec->ports_n; i++) {
             if (spec->ports[i].inside)
                 want_image(c, yaml_get(document, "ports"), "ports.inside");
@@ -246,6 +253,7 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
                        "user: is no user name; write user: www-data");
         return;
     }
+    container_settings_check(c, spec, yaml_get(document, "container"));
     if (exec && args)
         spec_error(
             c->errors, args->key_at,

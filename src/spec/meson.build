@@ -16,6 +16,7 @@ kith_spec = static_library(
         'compose_text.c',
         'config.c',
         'container_keys.c',
+        'container_settings.c',
         'edge_keys.c',
         'encoding.c',
         'errors.c',

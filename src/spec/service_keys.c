@@ -4,6 +4,7 @@
 #include "spec/artifact_keys.h"
 #include "spec/check_keys.h"
 #include "spec/container_keys.h"
+#include "spec/container_settings.h"
 #include "spec/edge_keys.h"
 #include "spec/file_keys.h"
 #include "spec/function_keys.h"
@@ -286,6 +287,10 @@ static const struct schema_choice changes[] = {{"restart", ON_CHANGE_RESTART, fa
                                                {"ignore", ON_CHANGE_IGNORE, false},
                                                {NULL, 0, false}};
 
+static const struct schema_choice orders[] = {{"stop-first", UPDATE_ORDER_STOP_FIRST, false},
+                                              {"start-first", UPDATE_ORDER_START_FIRST, false},
+                                              {NULL, 0, false}};
+
 static void read_share(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field)
 {
@@ -384,6 +389,13 @@ static const struct schema_key service_keys[] = {
      .max_items = SERVICE_SPEC_FILES_MAX_ITEMS},
     {"volumes", "volumes: [{data: /var/lib/x}, {host: /srv, at: /srv}]", SCHEMA_CUSTOM,
      .read = container_read_volumes, .max_items = CONTAINER_SPEC_VOLUMES_MAX_ITEMS},
+    {"mounts", "mounts: [{volume: uploads, at: /srv/uploads}]", SCHEMA_CUSTOM,
+     FIELD(service_spec, container), .read = container_settings_read_mounts,
+     .max_items = CONTAINER_SPEC_MOUNTS_MAX_ITEMS},
+    {"container", "container: {shm_size: 256MiB, read_only: true}", SCHEMA_MAP,
+     FIELD(service_spec, container), .sub = &container_settings_schema},
+    {"order", "order: stop-first, or start-first", SCHEMA_CHOICE, FIELD(service_spec, order),
+     .choices = orders},
     {"user", "user: www-data", SCHEMA_CUSTOM, FIELD(service_spec, user), .read = read_user},
     LATER("owner", "remove it"),
 };

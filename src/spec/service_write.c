@@ -2,6 +2,7 @@
 
 #include "spec/abroad_keys.h"
 #include "spec/check_keys.h"
+#include "spec/container_settings.h"
 #include "spec/edge_keys.h"
 #include "spec/function_keys.h"
 #include "spec/mesh_keys.h"
@@ -211,6 +212,10 @@ static void write_check(struct buf *out, const char *key, const struct check_spe
         buf_printf(item(&l, "fail"), "%u", c->fail);
     if (c->pass != d->pass)
         buf_printf(item(&l, "pass"), "%u", c->pass);
+    if (c->start_period_ms)
+        print_ms(item(&l, "start_period"), c->start_period_ms);
+    if (c->start_every_ms)
+        print_ms(item(&l, "start_every"), c->start_every_ms);
     end(&l);
 }
 
@@ -283,7 +288,7 @@ static void write_stop(struct buf *out, const struct stop_policy *s)
     struct line l = {out, "stop", false};
 
     if (s->signal != d->signal)
-        buf_str(item(&l, "signal"), signals_name(s->signal));
+        signals_print(item(&l, "signal"), s->signal);
     if (s->grace_ms != d->grace_ms)
         print_ms(item(&l, "grace"), s->grace_ms);
     if (s->after_ms)
@@ -343,8 +348,11 @@ static void write_reload(struct buf *out, const struct file_spec *f)
 {
     struct line l = {out, "    reload", false};
 
-    if (f->signal)
-        buf_printf(out, "    reload: %s\n", signals_name(f->signal));
+    if (f->signal) {
+        buf_str(out, "    reload: ");
+        signals_print(out, f->signal);
+        buf_byte(out, '\n');
+    }
     if (!f->command.argv_n)
         return;
     print_texts(item(&l, "exec"), f->command.argv, f->command.argv_n);
@@ -424,6 +432,7 @@ void service_write(struct buf *out, const struct service_spec *s)
         buf_printf(out, ", sha256: \"" BYTES_FMT "\"}\n", BYTES_ARG(s->artifact.sha256));
     }
     write_volumes(out, &s->container);
+    container_settings_write(out, &s->container);
     write_ports(out, s);
     edge_keys_write_needs(out, s);
     write_names(out, "wants", s->wants, s->wants_n);
@@ -436,6 +445,9 @@ void service_write(struct buf *out, const struct service_spec *s)
     write_stop(out, &s->stop);
     write_exits(out, s);
     write_times(out, s);
+    if (s->order != UPDATE_ORDER_DEFAULT)
+        buf_printf(out, "order: %s\n",
+                   s->order == UPDATE_ORDER_STOP_FIRST ? "stop-first" : "start-first");
     if (s->priority)
         buf_printf(out, "priority: %u\n", s->priority);
     write_sla(out, &s->sla);

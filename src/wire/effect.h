@@ -46,6 +46,7 @@ enum effect_kind {
     EFFECT_COUNT,      /* tell what is counted outside the machine: EVENT_COUNTED answers */
     EFFECT_BACKUP,     /* write what is stored into a file: EVENT_BACKED_UP answers */
     EFFECT_STREAM,     /* a member may have a byte stream to this host; or may have none any more */
+    EFFECT_DISCARD,    /* the instance `clean` has left this host: its writable layer is removed */
     EFFECT_MOVE_DATA,  /* bring a service's data folder here: EVENT_DATA_MOVED answers */
     EFFECT_GATEWAY,    /* gateways of other clusters may connect, or no longer */
     EFFECT_EXIT, /* the daemon ends now; instances that still run are left running. Or it starts once more */
@@ -123,6 +124,7 @@ struct effect_start {
     const struct file_spec *files;   /* resolved as argv */
     uint32_t files_n;
     struct artifact_spec artifact;
+    struct ulid version;              /* as in run_intent */
     const struct run_secret *secrets; /* opened: they go into no file */
     uint32_t secrets_n;
 };

@@ -84,6 +84,7 @@ static const struct wire_field effect_start_fields[] = {
     TABLE_LIST(effect_start, 18, secrets, STRUCT, .sub = &run_secret_struct, .secret = true),
     TABLE_FIELD(effect_start, 50, lease_us, I64),
     TABLE_FIELD(effect_start, 60, container, STRUCT, .sub = &container_spec_struct),
+    TABLE_FIELD(effect_start, 63, version, ULID),
 };
 TABLE(effect_start);
 
@@ -369,6 +370,7 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_SIGNAL] = {"signal", &effect_signal_table},
     [EFFECT_LEASE] = {"lease", &effect_lease_table},
     [EFFECT_CLEAN] = {"clean", &effect_clean_table},
+    [EFFECT_DISCARD] = {"discard", &effect_clean_table},
     [EFFECT_CHECK] = {"check", &effect_check_table},
     [EFFECT_READ_LOG] = {"read-log", &effect_read_log_table},
     [EFFECT_READ_ZONE] = {"read-zone", &effect_export_table},

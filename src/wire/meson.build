@@ -5,6 +5,7 @@ kith_wire = static_library(
     'kith_wire',
     files(
         'codec.c',
+        'container_rules.c',
         'effect.c',
         'effect_list.c',
         'effect_make.c',

@@ -4,6 +4,7 @@
  *     kith-image STORE REFERENCE MOST_BYTES
  *     kith-image get URL FILE                    is run by the former for an artifact
  *     kith-image sweep STORE LOGS                removes all that nothing runs, see runner/clean.h
+ *     kith-image seccomp STORE CAPABILITIES      writes the seccomp filter for this set, given in hexadecimal
  *
  * kith-run calls it. While it works it says on its standard output how that goes, a line at a time; when it ends with
  * another status than 0, the last line says why: 1, there is no such image, or it is broken; 2, it is this host's or
@@ -31,8 +32,6 @@
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
-
-#define PROFILE "/usr/share/containers/seccomp.json" /* containers-common, which skopeo stands on */
 
 #define KEPT_SECONDS (7 * 24 * 3600) /* an image that nobody has used for so long is removed */
 
@@ -80,36 +79,43 @@ static int sync_all(const char *dir)
     return rc;
 }
 
-static int write_seccomp(const struct fetch *f, struct buf *why)
+static int write_seccomp(const char *store, const char *capabilities)
 {
-    char path[PATH_MAX];
-    struct buf text = {0};
-    if (rundir_path(path, f->store, IMAGES_SECCOMP, NULL) && access(path, F_OK) == 0)
-        return 0;
-    int rc = image_json_seccomp(&text, PROFILE, why) != 0 ||
-             rundir_write(f->store, IMAGES_SECCOMP, buf_bytes(&text), /* sync= */ true) != 0;
+    char name[IMAGES_SECCOMP_NAME_MAX];
+    uint64_t set = strtoull(capabilities, NULL, 16);
+    struct buf text = {0}, why = {0};
+    images_seccomp_name(name, set);
+    /* Containers that start together would share the temporary file. */
+    int lock = open(store, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = lock < 0 || flock(lock, LOCK_EX) != 0 ||
+             image_json_seccomp(&text, IMAGES_SECCOMP_PROFILE, set, &why) != 0 ||
+             rundir_write(store, name, buf_bytes(&text), /* sync= */ true) != 0;
+    if (rc != 0)
+        fetch_say("cannot make a seccomp filter from %s: %s", IMAGES_SECCOMP_PROFILE,
+                  why.len > 0 ? buf_cstr(&why) : strerror(errno));
+    if (lock >= 0)
+        close(lock);
     buf_deinit(&text);
-    return rc;
+    buf_deinit(&why);
+    return rc == 0 ? FETCH_DONE : FETCH_HOST;
 }
 
 /* What was unpacked becomes DIGEST, unless another reference has brought that meanwhile. */
-static int settle(struct fetch *f, const struct image_config *config, const char *digest,
-                  bool boxed)
+static int settle(struct fetch *f, const struct image_config *config, const char *digest)
 {
     char to[PATH_MAX];
-    struct buf text = {0}, why = {0};
+    struct buf text = {0};
     fetch_remove(f->layout);
     image_config_encode(&text, config);
-    int rc = (boxed && write_seccomp(f, &why) != 0) || !rundir_path(to, f->store, digest, NULL) ||
+    int rc = !rundir_path(to, f->store, digest, NULL) ||
              rundir_write(f->fresh, "config", buf_bytes(&text), /* sync= */ false) != 0 ||
              chmod(f->fresh, 0755) != 0 || sync_all(f->fresh) != 0 ||
              (rename(f->fresh, to) != 0 && errno != ENOTEMPTY && errno != EEXIST) ||
              images_name(f->store, f->reference, digest) != 0;
     if (rc != 0)
-        fetch_say("cannot keep %s: %s", f->what, why.len > 0 ? buf_cstr(&why) : strerror(errno));
+        fetch_say("cannot keep %s: %s", f->what, strerror(errno));
     fetch_remove(f->fresh);
     buf_deinit(&text);
-    buf_deinit(&why);
     return rc == 0 ? FETCH_DONE : FETCH_HOST;
 }
 
@@ -167,7 +173,7 @@ static int bring(struct fetch *f)
         rc = images_name(f->store, f->reference, digest) == 0 ? FETCH_DONE : FETCH_HOST;
         fetch_remove(f->fresh);
     } else if (rc == FETCH_DONE) {
-        rc = settle(f, &config, digest, boxed);
+        rc = settle(f, &config, digest);
     } else { /* what was downloaded is kept for the next try, where that makes sense */
         fetch_remove(rc == FETCH_WRONG || is_nearly_full(f->store) ? f->fresh : f->root);
     }
@@ -264,6 +270,8 @@ int main(int argc, char **argv)
         return artifact_get(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "sweep") == 0)
         return sweep_all(argv[2], argv[3]);
+    if (argc == 4 && strcmp(argv[1], "seccomp") == 0)
+        return write_seccomp(argv[2], argv[3]);
     if (argc != 4) {
         fputs(
             "usage: kith-image STORE REFERENCE MOST_BYTES\n"

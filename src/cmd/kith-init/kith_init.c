@@ -1,10 +1,12 @@
 /*
- * kith-init GRACE_MS PROGRAM [ARGUMENT]...: the first process of a container.
+ * kith-init GRACE_MS|direct PROGRAM [ARGUMENT]...: the first process of a container.
  *
  * The kernel gives no signal to a first process that has not asked for it, and when it ends all others are killed. So
  * this one stands before the service's program: it hands signals on, waits for whatever is left behind, and ends as
  * src/runner/end.h says of processes outside of containers, with the last of them. It also runs what kith-run
  * wants to have run in the container (runtime/boxcall.h).
+ *
+ * With `direct` the program becomes process 1, as with Docker: s6-overlay and other init systems insist on that.
  *
  * It is linked statically, since the image may have no libraries or others.
  */
@@ -20,9 +22,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -269,12 +273,40 @@ static void await_owner(struct init *n)
     }
 }
 
+/* Serves calls for as long as the program runs. It has no exit signal, so the program's wait() does not see it. */
+static int leave_agent(struct init *n)
+{
+    long pid = syscall(SYS_clone, 0, NULL, NULL, NULL, NULL);
+    if (pid != 0)
+        return pid < 0;
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    setsid();
+    close(n->owner);
+    for (;;) {
+        turn(n);
+        reap(n);
+    }
+}
+
+static int become_program(struct init *n, char **argv)
+{
+    if (leave_agent(n) == 0) {
+        call_tell(n->owner, (char[]){BOXCALL_UP}, 1);
+        if (isatty(0))
+            ioctl(0, TIOCSCTTY, 0);
+        call_free_signals();
+        execvp(argv[0], argv);
+    }
+    call_tell_failure(n->owner, argv[0]);
+    return 127;
+}
+
 int main(int argc, char **argv)
 {
     struct init n = {.listener = BOXCALL_FD, .rest_ms = NO_TIME, .until_ms = NO_TIME};
     sigset_t all;
     if (argc < 3) {
-        fputs("usage: kith-init GRACE_MS PROGRAM [ARGUMENT]...\n"
+        fputs("usage: kith-init GRACE_MS|direct PROGRAM [ARGUMENT]...\n"
               "The first process of a container, for kith-run.\n",
               stderr);
         return 2;
@@ -294,6 +326,8 @@ int main(int argc, char **argv)
     if (n.told != BOXCALL_GO)
         return 1;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (strcmp(argv[1], BOXCALL_DIRECT) == 0)
+        return become_program(&n, argv + 2);
     n.first = start(argv + 2, n.owner);
     if (n.first < 0)
         return 127;

@@ -1,4 +1,5 @@
 #include "control/access/required_permissions.h"
+#include "base/capabilities.h"
 #include "control/catalog/spec_fields.h"
 
 #include "control/catalog/bus.h"
@@ -90,6 +91,11 @@ static bool reaches_host(const struct service_spec *spec, const struct spec_valu
         return !spec->container.image.len;
     if (spec_value_is(value, "container_spec.image"))
         return bytes_starts(*value->text, bytes_str("oci:"));
+    if (spec_value_is(value, "container_spec.cap_add"))
+        return (capabilities_parse(*value->text) &
+                ~capabilities_harmless(spec->network.mode != NETWORK_MODE_HOST)) != 0;
+    if (spec_value_is(value, "container_spec.oom_score_adj"))
+        return spec->container.oom_score_adj < 0;
     if (spec_value_is(value, "artifact_spec.url"))
         return !bytes_starts(*value->text, bytes_str("http://")) &&
                !bytes_starts(*value->text, bytes_str("https://"));

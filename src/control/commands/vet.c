@@ -11,6 +11,7 @@
 #include "control/commands/vet_mesh.h"
 #include "graph/cycles.h"
 #include "graph/graph_query.h"
+#include "wire/container_rules.h"
 
 #include <stdarg.h>
 #include <string.h>
@@ -223,6 +224,10 @@ static bool vet_spec(const struct service_spec *spec, struct vet_error *err)
         return bad(err, spec->name, "it needs itself");
     if (spec->stop.signal > SIGNAL_MAX)
         return bad(err, spec->name, "there is no signal %u", spec->stop.signal);
+    if (!container_rules_settings(spec, &err->text)) {
+        err->service = spec->name;
+        return false;
+    }
     return vet_ports(spec, err) && vet_check(spec, &spec->check, err) &&
            vet_check(spec, spec->startup, err) && vet_check(spec, spec->liveness, err) &&
            vet_files(spec, err) && vet_artifact(spec, err) && vet_all_variables(spec, err);

@@ -191,6 +191,10 @@ static bool take_readiness(struct context *c, struct turn *t, struct local *i,
     bool changed =
         health_result(&i->health, &i->spec->check, e->number, e->ok, starting, t->now_us);
 
+    if (starting && health_is_overdue(&i->health, &i->spec->check, t->now_us)) {
+        i->state = INSTANCE_STATE_UNHEALTHY;
+        changed = true;
+    }
     flap_note(&i->flap, was, i->health.healthy);
     i->flap.damped = i->flap.damped && others_serve(c, i);
     changed =
@@ -238,7 +242,8 @@ static bool take_liveness(struct context *c, struct turn *t, struct local *i,
                           const struct event_checked *e)
 {
     i->lived = i->lived || e->ok;
-    if (!is_past_start(i, t->now_us))
+    if (!is_past_start(i, t->now_us) ||
+        (!i->lived && t->now_us < i->vital.began_us + i->spec->liveness->start_period_ms * KITH_MS))
         i->vital.fails = 0;
     if (has_failed(i))
         exits_check_failed(c, t, i, e->text);

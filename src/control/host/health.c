@@ -4,7 +4,8 @@
 
 void health_begin(struct health *h, kith_time now_us)
 {
-    *h = (struct health){.number = h->number, .salt = h->salt, .began = true, .next_us = now_us};
+    *h = (struct health){
+        .number = h->number, .salt = h->salt, .began = true, .began_us = now_us, .next_us = now_us};
 }
 
 void health_end(struct health *h)
@@ -48,6 +49,19 @@ static uint32_t threshold(uint32_t n)
     return n ? n : 1;
 }
 
+static kith_time interval_us(const struct check_spec *check)
+{
+    return check->every_ms ? check->every_ms * KITH_MS : HEALTH_EVERY;
+}
+
+bool health_is_overdue(const struct health *h, const struct check_spec *check, kith_time now_us)
+{
+    return (check->start_period_ms || check->start_every_ms) &&
+           h->fails >= threshold(check->fail) &&
+           now_us >= h->began_us + check->start_period_ms * KITH_MS +
+                         threshold(check->fail) * interval_us(check);
+}
+
 static kith_time jitter(const struct health *h, kith_time every_us)
 {
     struct rng rng;
@@ -61,7 +75,7 @@ static kith_time jitter(const struct health *h, kith_time every_us)
 bool health_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
                    bool starting, kith_time now_us)
 {
-    kith_time every_us = check->every_ms ? check->every_ms * KITH_MS : HEALTH_EVERY;
+    kith_time every_us = interval_us(check);
     bool was = h->healthy;
 
     if (!h->began || !h->asked || number != h->number)
@@ -74,7 +88,8 @@ bool health_result(struct health *h, const struct check_spec *check, uint64_t nu
     else if (h->fails >= threshold(check->fail))
         h->healthy = false;
     if (starting && !h->healthy)
-        every_us = kith_time_min(every_us, HEALTH_QUICK);
+        every_us = kith_time_min(every_us, check->start_every_ms ? check->start_every_ms * KITH_MS
+                                                                 : HEALTH_QUICK);
     else
         every_us += jitter(h, every_us);
     h->next_us = now_us + every_us;

@@ -24,6 +24,7 @@ struct health {      /* zeroed: no process */
     bool asked;      /* and it is not answered */
     bool healthy;    /* by the checks so far */
     bool began;
+    kith_time began_us;
     uint32_t passes, fails; /* in a row */
     kith_time next_us; /* the next check, or the moment at which the asked one counts as lost */
 };
@@ -38,6 +39,8 @@ void health_soon(struct health *h, kith_time now_us);
 uint64_t health_ask(struct health *h, const struct check_spec *check, kith_time now_us);
 kith_time health_deadline(const struct health *h); /* KITH_NEVER: no process */
 uint32_t health_timeout_ms(const struct check_spec *check);
+/* Whether a check with a start period has failed for so long since the start that the instance is unhealthy. */
+bool health_is_overdue(const struct health *h, const struct check_spec *check, kith_time now_us);
 /* A result. True: `h->healthy` has changed. */
 bool health_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
                    bool starting, kith_time now_us);

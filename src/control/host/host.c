@@ -377,6 +377,8 @@ static bool retire(struct locals *locals, struct context *c, struct turn *t, str
         return false;
     }
     folders_retire(locals, c, t, i);
+    if (i->spec && i->spec->stack.name.len)
+        effects_add(t->out, &(struct effect){.kind = EFFECT_DISCARD, .clean = i->id});
     local_delete_row(c, t, i);
     local_free(locals, i);
     return true;

@@ -127,6 +127,7 @@ void launch_resolve(struct context *c, struct local *i)
         .container = spec->container,
         .artifact = spec->artifact,
     };
+    i->run.container.in_stack = spec->stack.name.len > 0;
     i->run.container.hosts_n = 0; /* a file: rendering.h */
     i->run.container.listens = listens;
     i->run.container.listens_n = listens_n;

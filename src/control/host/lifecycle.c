@@ -1,6 +1,7 @@
 #include "control/host/lifecycle.h"
 
 #include "base/plant.h"
+#include "control/catalog/spec_diff.h"
 #include "control/catalog/stopping.h"
 #include "control/host/admission.h"
 #include "control/host/app_token.h"
@@ -59,6 +60,9 @@ static void start(struct context *c, struct turn *t, struct local *i)
     }
     rendering_begin(c, i, &mem);
     folders_want(c, i, &i->run);
+    if (i->run.container.in_stack && !i->run_ms)
+        i->run.version =
+            version_first_alike(t->state, &i->service, &i->spec_id, /* checks= */ false);
     i->run.ports = i->ports;
     i->run.ports_n = i->ports_n;
     i->run.lease_us = lease_is_needed(i) ? i->lease.until_us : 0;

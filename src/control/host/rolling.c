@@ -228,9 +228,9 @@ static bool may_overlap(const struct context *c, const struct service *s, const 
 
     return i->state == INSTANCE_STATE_RUNNING && !i->former && !service_every_host(s) &&
            service_wanted(&c->catalog, s) == 1 && takes_any_port(i->spec) && takes_any_port(next) &&
-           !next->apart && !hold_counts(i->spec) && !hold_counts(next) &&
-           i->spec->partition == PARTITION_AVAILABLE && next->partition == PARTITION_AVAILABLE &&
-           !is_known_by_address(&c->catalog, s);
+           next->order != UPDATE_ORDER_STOP_FIRST && !next->apart && !hold_counts(i->spec) &&
+           !hold_counts(next) && i->spec->partition == PARTITION_AVAILABLE &&
+           next->partition == PARTITION_AVAILABLE && !is_known_by_address(&c->catalog, s);
 }
 
 /* Another one may still be placed. */

@@ -65,6 +65,7 @@ void procs_free(struct procs *p)
     forget(p, i);
     execs_free(p->execs);
     sizes_free(p->sizes);
+    discards_deinit(&p->discards);
     pollset_remove(&p->jobs);
     pollset_deinit(&p->set);
     mem_free(p->data);
@@ -162,6 +163,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->open_files = p->open_files;
     ret->hears = true;
     ret->artifact = e->artifact;
+    ret->version = e->version;
     ret->secrets = e->secrets_n > 0;
     struct procenv_folders folders = procenv_folders(mem, p->data, ret);
     procenv_fill(ret, mem, &folders, e->argv, e->argv_n, e->env, e->env_n);
@@ -410,6 +412,9 @@ static void on_job(struct procs *p, const struct effect *e)
         break;
     case EFFECT_CLEAN:
         clean(p, &e->clean);
+        break;
+    case EFFECT_DISCARD:
+        discards_add(&p->discards, &p->set, p->data, &e->clean);
         break;
     case EFFECT_CLAIM:
         procs_claim(p, &e->claim);

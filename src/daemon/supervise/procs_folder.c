@@ -1,6 +1,7 @@
 /* What instances find in their folders, and how much they write there. */
 #include "daemon/supervise/procs_internal.h"
 #include "os/log.h"
+#include "runtime/container.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
 #include "runtime/runfiles.h"
@@ -34,7 +35,9 @@ void procs_measure(struct procs *p, const struct ulid *id)
     if (p->sizes == NULL)
         p->sizes = sizes_new(&p->set, p->pipe, p->kith_run);
     if (i != NULL && rundir_intent(i->dir, &intent, &mem)) {
-        const char *box = arena_printf(&mem, "%s/boxes/%s/upper", p->data, ulid_text(id).s);
+        const char *box = arena_printf(&mem, "%s/%s/%s/upper", p->data,
+                                       ulid_is_zero(&intent.version) ? "boxes" : CONTAINER_WRITABLE,
+                                       ulid_text(id).s);
         sizes_ask(p->sizes, id, (const char *[]){arena_str(&mem, intent.data_dir), box, NULL});
     }
     arena_deinit(&mem);

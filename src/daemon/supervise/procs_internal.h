@@ -4,6 +4,7 @@
 #include "base/tree.h"
 #include "daemon/lineage.h"
 #include "daemon/pollset.h"
+#include "daemon/supervise/discards.h"
 #include "daemon/supervise/execs.h"
 #include "daemon/supervise/procs.h"
 #include "daemon/supervise/sizes.h"
@@ -42,6 +43,7 @@ struct procs {
     struct instance_tree instances;
     struct execs *execs; /* NULL: nobody has wanted one */
     struct sizes *sizes; /* likewise */
+    struct discards discards;
 };
 
 struct instance *procs_instance(struct procs *p, const struct ulid *id); /* NULL: it does not run */

@@ -1,6 +1,8 @@
 #include "test.h"
 
+#include "base/capabilities.h"
 #include "runtime/container.h"
+#include <linux/capability.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -60,6 +62,7 @@ static void the_service_s_variables_take_the_place_of_the_image_s(void **state)
                                   .root = "/r",
                                   .init = "/i",
                                   .cgroup = "c",
+                                  .grantable = CAPABILITIES_ALL,
                                   .seccomp = bytes_str("{}")};
     struct buf text = {0};
     container_config(&text, &plan);
@@ -81,7 +84,31 @@ static void the_service_s_variables_take_the_place_of_the_image_s(void **state)
     container_config(&text, &plan);
     expect_in(&text, "{\"type\":\"cgroup\"}", true);
     buf_deinit(&text);
-    assert_false(container_may("CAP_SYS_ADMIN"));
+}
+
+static void capabilities_combine_as_in_docker(void **state)
+{
+    (void)state;
+    struct bytes all = bytes_str("ALL"), admin = bytes_str("cap_net_admin"),
+                 kill = bytes_str("KILL");
+    uint64_t admin_bit = capabilities_parse(admin), kill_bit = capabilities_parse(kill);
+    struct container_spec spec = {0};
+    assert_int_equal(admin_bit, UINT64_C(1) << CAP_NET_ADMIN);
+    assert_int_equal(capabilities_parse(bytes_str("CHECKPOINT_RESTORE")),
+                     UINT64_C(1) << CAP_CHECKPOINT_RESTORE);
+    assert_int_equal(container_capabilities(&spec, true), CAPABILITIES_PODMAN);
+    spec.in_stack = true;
+    assert_int_equal(container_capabilities(&spec, true), CAPABILITIES_DOCKER);
+    assert_false(container_capabilities(&spec, false) & CAPABILITY_NET_RAW);
+    spec = (struct container_spec){
+        .cap_add = &admin, .cap_add_n = 1, .cap_drop = &kill, .cap_drop_n = 1};
+    assert_int_equal(container_capabilities(&spec, true),
+                     (CAPABILITIES_PODMAN & ~kill_bit) | admin_bit);
+    spec.cap_drop = &all;
+    assert_int_equal(container_capabilities(&spec, true), admin_bit);
+    spec.cap_add = &all;
+    spec.cap_drop = &kill;
+    assert_int_equal(container_capabilities(&spec, true), CAPABILITIES_ALL & ~kill_bit);
 }
 
 static void write_file(const char *root, const char *name, const char *text)
@@ -142,6 +169,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_image_says_what_runs_unless_the_service_does),
         cmocka_unit_test(the_service_s_variables_take_the_place_of_the_image_s),
+        cmocka_unit_test(capabilities_combine_as_in_docker),
         cmocka_unit_test(users_are_those_of_the_image),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

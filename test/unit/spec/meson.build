@@ -1,7 +1,7 @@
 unit_modules = [
     'alert_file', 'batch_file', 'heal_file', 'residency_file', 'rule_file',
     'compose',
-    'config', 'encoding',
+    'config', 'container_settings', 'encoding',
     'edge_keys',
     'errors',
     'flag_file',

@@ -1,0 +1,20 @@
+#ifndef KITH_BASE_VOLUME_NAMES_H
+#define KITH_BASE_VOLUME_NAMES_H
+/* Names of volumes and digests of blobs. Both become parts of paths. */
+#include "base/bytes.h"
+
+/* Named volumes are stored as if they were the slots of this service: runtime/storage.h. */
+#define VOLUMES_SERVICE "_volumes"
+
+#define VOLUME_NAME_MAX 200
+#define VOLUME_NAME_RULE                                                                           \
+    "a volume's name has 1 to 200 letters, digits, _, . and -, and begins with a letter or digit"
+
+#define BLOB_DIGEST_LEN 64
+
+bool volume_name_ok(struct bytes name);
+
+/* SHA-256 in lower case hexadecimal digits. */
+bool blob_digest_ok(struct bytes digest);
+
+#endif

@@ -1,0 +1,60 @@
+#include "daemon/supervise/discards.h"
+
+#include "base/arena.h"
+#include "os/log.h"
+#include "runtime/container.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+
+#define TRASH CONTAINER_WRITABLE "/trash"
+
+static void empty_trash(struct discards *d);
+
+static void on_removed(void *arg, int status, const char *why)
+{
+    struct discards *d = arg;
+
+    if (status != 0)
+        log_line(LOG_WARN_, "cannot empty %s/" TRASH ": %s", d->data, why);
+    if (d->again)
+        empty_trash(d);
+}
+
+static void empty_trash(struct discards *d)
+{
+    struct arena mem = {0};
+    struct buf why = {0};
+    struct program_plan plan = {.argv = {"find", arena_printf(&mem, "%s/" TRASH, d->data), "-xdev",
+                                         "-mindepth", "1", "-delete", NULL},
+                                .ended = on_removed,
+                                .arg = d};
+
+    d->again = false;
+    if (program_start(&d->remover, d->set, &plan, &why) != 0)
+        on_removed(d, 1, buf_cstr(&why));
+    buf_deinit(&why);
+    arena_deinit(&mem);
+}
+
+void discards_add(struct discards *d, struct pollset *set, const char *data,
+                  const struct ulid *instance)
+{
+    struct arena mem = {0};
+    struct ulid_text id = ulid_text(instance);
+
+    d->set = set;
+    d->data = data;
+    mkdir(arena_printf(&mem, "%s/" TRASH, data), 0700);
+    if (rename(arena_printf(&mem, "%s/" CONTAINER_WRITABLE "/%s", data, id.s),
+               arena_printf(&mem, "%s/" TRASH "/%s", data, id.s)) == 0)
+        d->again = true;
+    if (d->again && !d->remover.runs)
+        empty_trash(d);
+    arena_deinit(&mem);
+}
+
+void discards_deinit(struct discards *d)
+{
+    program_stop(&d->remover);
+}
