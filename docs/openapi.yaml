@@ -3248,6 +3248,31 @@ paths:
       security:
       - token: []
       - consul: []
+  /voters/reset:
+    post:
+      operationId: resetVoters
+      tags: [members]
+      summary: Make the live hosts the voters after the majority is permanently lost.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                force: {type: boolean, description: 'Without it nothing changes, and the error describes the risks.'}
+              additionalProperties: false
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /prometheus:
     get:
       operationId: prometheus

@@ -423,6 +423,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_LEAVE:
         return AUTHORITY_MEMBER;
     case WIRE_FORGET:
+    case WIRE_RESET_VOTERS:
     case WIRE_PUT_ROTATION:
         return AUTHORITY_FORGET;
     case WIRE_PUBLISH:

@@ -14,7 +14,13 @@ enum kith_plant {
     PLANT_START_BEFORE_NEEDS, /* an instance starts before what it needs is healthy */
     PLANT_ROWS_DECIDE, /* an instance ends as soon as a placement names another one of its slot */
     PLANT_ALL_CHANGE, /* a healthy instance changes to a new version whatever became of the others */
-    PLANT_LEASE_TAKEN,         /* a lease goes to another host before its term is over */
+    PLANT_LEASE_TAKEN,      /* a lease goes to another host before its term is over */
+    PLANT_LEAVER_UNCOUNTED, /* a voter that left no longer counts towards the size of a majority */
+    PLANT_FOUNDER_ALONE,    /* a founder that starts empty decides without asking its seeds */
+    PLANT_LOCAL_RENEWAL,    /* a session is renewed without the voters' confirmation */
+    PLANT_NO_NAME_LEASE,    /* a re-created service ignores the leases of its predecessor */
+    PLANT_UNSTARTED_RUN_OVER,  /* a run that was granted and never started counts as finished */
+    PLANT_DELETE_SKIPPED,      /* deleting a key that the host lacks writes no tombstone */
     PLANT_UNORDERED_ITERATION, /* something is decided in the order of addresses */
 };
 

@@ -268,6 +268,7 @@ programs += {'kith-sim': {
 
 # What of it has faults to plant: every file that says PLANTED (src/base/plant.h).
 planted = files(
+    '../control/catalog/voters.c',
     '../control/commands/draft.c',
     '../control/host/host.c',
     '../control/host/host_order.c',
@@ -275,7 +276,11 @@ planted = files(
     '../control/host/lifecycle.c',
     '../control/host/ports.c',
     '../control/host/rolling.c',
+    '../control/kv/control_keys.c',
+    '../control/kv/renewals.c',
     '../control/placement/rank.c',
+    '../control/placement/runs.c',
+    '../gossip/membership/first_start.c',
     '../gossip/membership/tombstone_gc.c',
     '../state/state.c',
 )

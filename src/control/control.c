@@ -58,6 +58,7 @@ void control_free(struct control *c)
     proposer_deinit(&c->store.keeper);
     acceptor_deinit(&c->store.holder);
     sessions_deinit(&c->store.sessions);
+    renewals_deinit(&c->store.renewals);
     backups_deinit(&c->backups);
     alerts_deinit(&c->alerts);
     bridges_deinit(&c->bridges);
@@ -113,6 +114,8 @@ static void take(struct control *c, struct turn *t, const struct row *row)
     } else {
         look_for_a_heal(c, t, row);
     }
+    if (row->table == TABLE_ID_VOTERS)
+        acceptor_row(&c->store, t);
     context_row(&c->context, t, row);
 }
 
@@ -155,6 +158,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     struct context *x = &c->context;
     x->self = start->node;
     x->catalog.self = start->node;
+    x->catalog.voters.first_start = t->first_start;
     hostaddr_start(&x->host, start);
     x->cluster_name = bytes_of(mem_copy(start->cluster_name.data, start->cluster_name.len),
                                start->cluster_name.len);
@@ -469,7 +473,7 @@ bool control_idle(const struct control *c)
 {
     struct service *s;
 
-    if (!host_idle(&c->locals))
+    if (!host_idle(&c->locals) || c->store.voting.resigning)
         return false;
     if (!c->context.halting)
         return true;

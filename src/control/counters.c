@@ -35,8 +35,10 @@ void control_counters(const struct control *c, struct info *ret, struct arena *m
     count(ret, all, "keys.decisions", (int64_t)c->store.keeper.decisions);
     count(ret, all, "keys.refusals", (int64_t)c->store.keeper.refusals);
     count(ret, all, "keys.adoptions", (int64_t)c->store.keeper.adoptions);
-    count(ret, all, "keys.voters", quorum_of(&c->context.catalog).known);
-    count(ret, all, "keys.voters_there", quorum_of(&c->context.catalog).alive);
+    struct quorum votes = quorum_of(&c->context.catalog);
+
+    count(ret, all, "keys.voters", votes.known);
+    count(ret, all, "keys.voters_there", votes.waits ? 0 : votes.alive);
 #define CONTROL_COUNT_SHOWN(field, name) count(ret, all, name, (int64_t)c->context.counts.field);
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN

@@ -12,6 +12,10 @@ static void settle_keys(struct control *c, struct turn *t)
 {
     c->context.keys_dirty = false;
     c->context.keys_us = proposer_settle(&c->store, &c->context, t);
+    c->context.keys_us =
+        kith_time_min(c->context.keys_us, renewals_settle(&c->store, &c->context, t));
+    c->context.keys_us =
+        kith_time_min(c->context.keys_us, voting_resign(&c->store, &c->context, t));
 }
 
 static void due(struct context *x, kith_time at_us)
@@ -27,6 +31,7 @@ static bool decide(struct control *c, struct turn *t)
     if (t->ring && key32_is_zero(&x->bus) && !key32_is_zero(&t->ring->secret))
         bus_keys_derive(&x->bus, &t->ring->secret);
     context_place(x, t);
+    voting_follow_stage(&c->store, x);
     bool late = t->now_us >= x->deadline_us;
 
     if (!x->dirty && !x->dirty_elsewhere && !late) { /* members' answers to a decision are many */

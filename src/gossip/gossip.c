@@ -85,6 +85,7 @@ void gossip_free(struct gossip *g)
     coordinates_free(g->core.atlas);
     clone_check_free(g->core.boots);
     buf_deinit(&g->core.host);
+    buf_deinit(&g->core.first_start.silent);
     buf_deinit(&g->done.changed);
     mem_free(g);
 }
@@ -92,6 +93,11 @@ void gossip_free(struct gossip *g)
 const struct ring_keys *gossip_ring(const struct gossip *g)
 {
     return admit_ring_keys(g->admit);
+}
+
+const struct first_start *gossip_first_start(const struct gossip *g)
+{
+    return &g->core.first_start;
 }
 
 static void member_moved(struct gossip *g, struct turn *t, const struct ulid *id)
@@ -293,6 +299,8 @@ void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
         keep_boot(g, t, before);
     if (row->table == TABLE_ID_INTEREST)
         topics_row(g->topics, row);
+    if (row->table == TABLE_ID_VOTERS || before)
+        joiner_changed(g->joiner, t, before ? &before->id : NULL);
     rekey_row(g->rekey, t, row);
     loadcast_row(g->load, row);
     overlay_changed(g->overlay, t, row, before != NULL);
@@ -333,6 +341,11 @@ bool gossip_begins_anew(const struct gossip *g, uint64_t *ret_stamp)
 {
     *ret_stamp = g->core.anew;
     return g->core.begins_anew;
+}
+
+void gossip_resign(struct gossip *g, struct turn *t)
+{
+    self_resign(g->self, t);
 }
 
 void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us)

@@ -42,6 +42,10 @@ void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
                     const struct member *before);
 /* Always the present ones. */
 const struct ring_keys *gossip_ring(const struct gossip *g);
+/* Valid until gossip_free(). */
+const struct first_start *gossip_first_start(const struct gossip *g);
+/* Asks the voters to remove this host from their set. */
+void gossip_resign(struct gossip *g, struct turn *t);
 /* Tell everybody: a `rows` payload. */
 void gossip_broadcast(struct gossip *g, struct turn *t, struct bytes rows_payload);
 /* The host was measured; a check of an own instance ended. For the load channel. */

@@ -7,7 +7,7 @@ kith_gossip = static_library(
         'detector/detect.c', 'detector/detect_frames.c', 'detector/detect_probe.c', 'detector/failure_quorum.c',
         'detector/rings.c', 'detector/local_health.c', 'detector/probe_state.c',
         'membership/admit.c', 'membership/rejoin.c', 'membership/tombstone_gc.c', 'membership/distance.c',
-        'membership/forgery.c', 'membership/hello.c', 'membership/joiner.c', 'membership/member_events.c', 'membership/reap.c',
+        'membership/first_start.c', 'membership/forgery.c', 'membership/hello.c', 'membership/joiner.c', 'membership/member_events.c', 'membership/reap.c',
         'membership/gossip_request.c', 'membership/seeds.c', 'membership/rekey.c', 'membership/rotated.c', 'membership/self.c',
         'overlay/nearby.c', 'overlay/neighbours.c', 'overlay/neighbours_frames.c', 'overlay/scout.c',
         'overlay/subs.c',

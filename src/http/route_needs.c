@@ -101,6 +101,7 @@ static const struct line native[] = {
     FREE("/api/v1/messages"),
     FREE("/api/v1/join"),
     FREE("/api/v1/leave"),
+    FREE("/api/v1/voters/reset"),
     FREE("/api/v1/whoami"),
     FREE("/api/v1/can"),
     FREE("/api/v1/roles"),

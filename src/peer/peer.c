@@ -78,6 +78,7 @@ struct turn peer_turn(struct peer *p, const struct event *event)
         .out = &p->step,
         .post = &p->post,
         .ring = p->gossip ? gossip_ring(p->gossip) : NULL,
+        .first_start = p->gossip ? gossip_first_start(p->gossip) : NULL,
     };
 }
 
@@ -95,6 +96,7 @@ static bool leave_receive(struct peer *p, struct turn *t, const struct incoming 
     done_encode(&payload, &done);
     turn_reply(t, in, WIRE_DONE, buf_bytes(&payload), 0);
     buf_deinit(&payload);
+    gossip_resign(p->gossip, t);
     p->end.leave = true;
     end_leave(&p->end, t->now_us);
     control_leave(p->control, t);

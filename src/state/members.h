@@ -47,20 +47,22 @@ struct members;
 #define FEATURE_LEASES   2 /* partition: quorum and owner, table lease */
 #define FEATURE_VOTERS                                                                             \
     2 /* table voters, asked for of the living alone: control/kv/paxos/voting.h */
-#define FEATURE_STRATEGY 2 /* place.strategy cheap and adaptive */
-#define FEATURE_BRIDGES  2 /* tables bridge, remote and bridge_state */
-#define FEATURE_RELAYS   3 /* gateways hand calls on */
-#define FEATURE_FLAGS    3 /* tables flag and flag_tally */
-#define FEATURE_BUS      3 /* messages, ${messages.WHAT} */
-#define FEATURE_SECRETS  3 /* secrets, tables secret and sealing_key */
-#define FEATURE_ROLES    3 /* tables role, token, login, app_token and bus_holder, ${token} */
-#define FEATURE_AUDIT    3 /* tables audit and audit_head, message get_audit */
-#define FEATURE_HEALTH   3 /* startup, liveness, on_loss, message get_health, table past_edges */
-#define FEATURE_ROTATION 3 /* new keys of ring and issuer, tables rotation and rotated */
-#define FEATURE_REALMS   3 /* table realm */
-#define FEATURE_BATCHES  3 /* tables batch and decision, the commands rename and collect */
-#define FEATURE_CROSSING 3 /* topic_message.abroad */
-#define FEATURE_MESH     2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
+#define FEATURE_STRATEGY    2 /* place.strategy cheap and adaptive */
+#define FEATURE_BRIDGES     2 /* tables bridge, remote and bridge_state */
+#define FEATURE_RELAYS      3 /* gateways hand calls on */
+#define FEATURE_FLAGS       3 /* tables flag and flag_tally */
+#define FEATURE_BUS         3 /* messages, ${messages.WHAT} */
+#define FEATURE_SECRETS     3 /* secrets, tables secret and sealing_key */
+#define FEATURE_ROLES       3 /* tables role, token, login, app_token and bus_holder, ${token} */
+#define FEATURE_AUDIT       3 /* tables audit and audit_head, message get_audit */
+#define FEATURE_HEALTH      3 /* startup, liveness, on_loss, message get_health, table past_edges */
+#define FEATURE_ROTATION    3 /* new keys of ring and issuer, tables rotation and rotated */
+#define FEATURE_REALMS      3 /* table realm */
+#define FEATURE_BATCHES     3 /* tables batch and decision, the commands rename and collect */
+#define FEATURE_CROSSING    3 /* topic_message.abroad */
+#define FEATURE_RENEWALS    4 /* message confirm_renewal, keys_ask.ending */
+#define FEATURE_NAME_LEASES 4 /* claim_lease.name_key */
+#define FEATURE_MESH        2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {
     struct ulid id;

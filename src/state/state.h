@@ -98,6 +98,9 @@ enum state_result {
 int state_put(struct state *s, enum table_id table, struct bytes key, struct bytes value,
               uint64_t major, int64_t expires_ms);
 int state_delete(struct state *s, enum table_id table, struct bytes key, uint64_t major);
+/* As state_delete(), but it also writes a tombstone when no row is held: the deletion then wins over an earlier write
+ * that has not arrived yet. For tables that are ordered by stamps. */
+int state_delete_unseen(struct state *s, enum table_id table, struct bytes key);
 
 /* As state_put(), or state_delete() for a value of no bytes, by somebody who did not know of what is held: everybody
  * keeps that as a conflict. Of tables that are ordered by stamps. */

@@ -143,6 +143,13 @@ int state_delete(struct state *s, enum table_id table, struct bytes key, uint64_
     return write_row(s, &record, major, AS_USUAL);
 }
 
+int state_delete_unseen(struct state *s, enum table_id table, struct bytes key)
+{
+    struct record record = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
+
+    return state_clock_ahead(s) ? STATE_AHEAD : write_row(s, &record, /* major= */ 0, AGAIN);
+}
+
 void state_write_again(struct state *s, const struct row *row)
 {
     struct record record = {.table = row->table,

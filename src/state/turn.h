@@ -12,6 +12,7 @@
 #include "wire/post.h"
 
 struct state;
+struct first_start;
 struct journal;
 struct loads;
 struct authority_subject;
@@ -57,8 +58,9 @@ struct turn {
     struct loads *loads;     /* how busy everybody is; may be NULL for parts that only read it */
     struct effects *out;
     struct post *post;
-    const struct ring_keys *ring; /* NULL: none, as for parts that are tested alone */
-    size_t changed;               /* rows that the parts are being told of together */
+    const struct ring_keys *ring;          /* NULL: none, as for parts that are tested alone */
+    const struct first_start *first_start; /* state/votes.h; NULL for parts that are tested alone */
+    size_t changed;                        /* rows that the parts are being told of together */
 };
 
 /* A fresh ULID. The random part of a millisecond is never exhausted here: the source steps on. */

@@ -1,18 +1,54 @@
 #include "state/votes.h"
 
 #include "base/arena.h"
-#include "wire/gen/key.h"
 
-bool votes_has(const struct state *s, const struct ulid *node)
+/* False: there is no set. */
+static bool read_set(const struct state *s, struct voters_row *ret, struct arena *mem)
 {
     const struct row *row = state_get(s, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY));
+    struct wire_error err;
+
+    return row && voters_row_decode(ret, row->value, mem, &err) == 0;
+}
+
+bool votes_can_cast(const struct voter *voter, const struct member *m)
+{
+    if (!m)
+        return true;
+    if (m->state == MEMBER_STATE_UNKNOWN || m->forgotten)
+        return false;
+    return !m->row || (m->row->anew == voter->anew &&
+                       (!m->row->store || !voter->store || m->row->store == voter->store));
+}
+
+bool votes_has(const struct state *s, const struct member *m)
+{
     struct arena mem = {0};
     struct voters_row set;
-    struct wire_error err;
-    bool has = !row || voters_row_decode(&set, row->value, &mem, &err) != 0;
+    bool has = !read_set(s, &set, &mem);
 
     for (uint32_t i = 0; !has && i < set.voters_n; i++)
-        has = ulid_equal(&set.voters[i].node, node);
+        has = ulid_equal(&set.voters[i].node, &m->id) && votes_can_cast(&set.voters[i], m);
     arena_deinit(&mem);
     return has;
+}
+
+bool votes_lack_majority_with(const struct state *s, const struct members *members,
+                              const struct ulid *node)
+{
+    struct arena mem = {0};
+    struct voters_row set;
+    uint32_t alive = 0;
+    bool listed = false;
+
+    if (!read_set(s, &set, &mem))
+        set.voters_n = 0;
+    for (uint32_t i = 0; i < set.voters_n; i++) {
+        const struct member *m = members_get(members, &set.voters[i].node);
+
+        listed = listed || ulid_equal(&set.voters[i].node, node);
+        alive += m && m->state == MEMBER_STATE_ALIVE && votes_can_cast(&set.voters[i], m);
+    }
+    arena_deinit(&mem);
+    return listed && alive <= set.voters_n / 2;
 }

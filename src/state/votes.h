@@ -1,11 +1,31 @@
 #ifndef KITH_STATE_VOTES_H
 #define KITH_STATE_VOTES_H
-/* Who has a vote, for people to see: read off the table voters (control/catalog/voters.h counts them). */
-#include "state/state.h"
+/* The voter set as membership needs it, read from the table voters. control/catalog/voters.h counts the votes. */
+#include "state/members.h"
+#include "wire/gen/key.h"
 
 #define VOTERS_KEY "keys" /* of its one row */
+#define VOTERS_MAX VOTERS_ROW_VOTERS_MAX_ITEMS
 
-/* Whether it is in the voter set; true while there is none. */
-bool votes_has(const struct state *s, const struct ulid *node);
+/* A host that started empty cannot know whether its cluster exists: gossip/membership/first_start.h. */
+enum first_start_stage {
+    FIRST_START_OVER,
+    FIRST_START_WAITS,     /* the host proposes nothing */
+    FIRST_START_MAY_FOUND, /* it may propose the first voter set, and nothing else */
+};
+
+struct first_start { /* a zeroed one is valid: over */
+    enum first_start_stage stage;
+    bool founder;      /* it started with a founder's token */
+    struct buf silent; /* the seeds that a founder waits for, as text for people */
+};
+
+/* Whether this member is still the host that became that voter, with its data. NULL: no row of it has arrived. */
+bool votes_can_cast(const struct voter *voter, const struct member *m);
+/* Whether the member can vote in the voter set; true while there is no set. */
+bool votes_has(const struct state *s, const struct member *m);
+/* Whether the member is in the voter set while half of the set or more is not alive. */
+bool votes_lack_majority_with(const struct state *s, const struct members *members,
+                              const struct ulid *node);
 
 #endif

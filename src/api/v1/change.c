@@ -423,6 +423,14 @@ void native_leave(struct exchange *x)
     native_ask(x, WIRE_LEAVE, &(struct leave){0}, native_one);
 }
 
+void native_reset_voters(struct exchange *x)
+{
+    struct reset_voters request = {0};
+
+    if (native_read(x, &reset_voters_struct, &request))
+        native_ask(x, WIRE_RESET_VOTERS, &request, native_one);
+}
+
 void native_forget(struct exchange *x)
 {
     struct forget request = {0};

@@ -160,6 +160,7 @@ void native_end_session(struct exchange *x);
 void native_report(struct exchange *x); /* how a registered endpoint does */
 void native_join(struct exchange *x);
 void native_leave(struct exchange *x);
+void native_reset_voters(struct exchange *x);
 void native_forget(struct exchange *x);
 void native_backup(struct exchange *x);
 void native_publish(struct exchange *x); /* the body is the message */

@@ -132,6 +132,7 @@ static const struct route routes[] = {
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/backup", native_backup},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/join", native_join},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/leave", native_leave},
+    {METHOD_POST, ROUTE_CHANGES, "/api/v1/voters/reset", native_reset_voters},
     {METHOD_GET, ROUTE_READS, "/api/v1/prometheus", native_targets},
     {METHOD_GET, ROUTE_READS, "/metrics", metrics_show},
     {METHOD_GET, ROUTE_READS, "/v1/agent/metrics", metrics_show_consul},

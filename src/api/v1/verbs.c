@@ -169,6 +169,7 @@ const struct native_verb native_verbs[] = {
     {"join", METHOD_POST, "/api/v1/join", NULL},
     {"leave", METHOD_POST, "/api/v1/leave", NULL},
     {"forget", METHOD_DELETE, "/api/v1/members/:", NULL},
+    {"voters reset", METHOD_POST, "/api/v1/voters/reset", NULL},
     {"whoami", METHOD_GET, "/api/v1/whoami", NULL},
     {"logout", METHOD_DELETE, "/api/v1/whoami", NULL},
     {"login", METHOD_GET, "/api/v1/login", NULL},

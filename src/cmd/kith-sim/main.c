@@ -58,7 +58,9 @@ static const char usage[] =
 #ifdef KITH_PLANT
     "  --plant FAULT     plant a fault that the checkers must find: reply-before-store,\n"
     "                    dropped-tombstone, early-collection, port-twice, start-before-needs,\n"
-    "                    rows-decide, all-change, lease-taken, unordered-iteration\n"
+    "                    rows-decide, all-change, lease-taken, leaver-uncounted, founder-alone,\n"
+    "                    local-renewal, no-name-lease, unstarted-run-over, delete-skipped,\n"
+    "                    unordered-iteration\n"
 #endif
     "  -h, --help        this text\n";
 
@@ -101,6 +103,12 @@ static bool plant(const char *name)
         [PLANT_ROWS_DECIDE] = "rows-decide",
         [PLANT_ALL_CHANGE] = "all-change",
         [PLANT_LEASE_TAKEN] = "lease-taken",
+        [PLANT_LEAVER_UNCOUNTED] = "leaver-uncounted",
+        [PLANT_FOUNDER_ALONE] = "founder-alone",
+        [PLANT_LOCAL_RENEWAL] = "local-renewal",
+        [PLANT_NO_NAME_LEASE] = "no-name-lease",
+        [PLANT_UNSTARTED_RUN_OVER] = "unstarted-run-over",
+        [PLANT_DELETE_SKIPPED] = "delete-skipped",
         [PLANT_UNORDERED_ITERATION] = "unordered-iteration",
     };
     for (int i = 1; i < (int)(sizeof(names) / sizeof(names[0])); i++) {

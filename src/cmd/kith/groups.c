@@ -23,7 +23,7 @@ const struct verb_group verb_groups[] = {
       "flag experiment", "flag report", "flag apply", "flag rm"}},
     {"Find services, and register your own",
      {"endpoints", "lookup", "watch service", "register", "deregister"}},
-    {"Hosts", {"setup", "join", "drain", "undrain", "leave", "forget", "probe"}},
+    {"Hosts", {"setup", "join", "drain", "undrain", "leave", "forget", "voters reset", "probe"}},
     {"Other clusters",
      {"bridges", "bridge", "bridge new", "bridge join", "bridge export", "bridge rm", "residency",
       "cluster place", "standby", "standby new", "standby accept", "standby rm", "takeover",

@@ -143,6 +143,7 @@ int kith_subscribe(struct kith *k);
 int kith_join(struct kith *k);
 int kith_leave(struct kith *k);
 int kith_forget(struct kith *k);
+int kith_voters_reset(struct kith *k);
 int kith_conflicts(struct kith *k);
 int kith_undo(struct kith *k);
 int kith_rename(struct kith *k);

@@ -1,4 +1,4 @@
-/* The verbs about members: join, leave, forget. */
+/* The verbs about members: join, leave, forget, voters reset. */
 #include "cmd/kith/halt.h"
 
 #define DATA_TIMEOUT_MS  2000
@@ -75,4 +75,11 @@ int kith_forget(struct kith *k)
     if (status == KITH_DONE)
         say_what_waits(k, kith_word(k, 0));
     return status ? status : ask_and_show(k, WIRE_FORGET, &request, WIRE_CHANGED, VIEW_ONE);
+}
+
+int kith_voters_reset(struct kith *k)
+{
+    struct reset_voters request = {.force = args_has(&k->args, FLAG_FORCE)};
+
+    return ask_and_show(k, WIRE_RESET_VOTERS, &request, WIRE_DONE, VIEW_ONE);
 }

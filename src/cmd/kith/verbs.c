@@ -362,6 +362,11 @@ static const struct verb verbs[] = {
      "this host leaves: others take over, its instances stop, its daemon ends", NULL, kith_leave},
     {"forget", "NODE", 1, 1, F(REVOKE) | F(ACK), "a dead member will not come back: drop its rows",
      NULL, kith_forget},
+    {"voters reset", "", 0, 0, F(FORCE),
+     "make the live hosts the voters after the majority is permanently lost",
+     "Without --force it changes nothing, and prints the new voters and the risks. If the missing voters\n"
+     "still run, there are two majorities afterwards. Writes that only they have are lost.\n",
+     kith_voters_reset},
     {"cluster init", "", 0, 0, F(NAME) | F(FORCE),
      "make a new cluster's keys, and yours, in the operator's folder",
      "Asks no peer. Then make a founder's token for the first hosts: kith token new --founder --seed ADDR.\n"

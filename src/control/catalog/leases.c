@@ -1,6 +1,7 @@
 #include "control/catalog/leases.h"
 
 #include "base/mem.h"
+#include "state/hash.h"
 #include "state/state.h"
 
 #include <string.h>
@@ -59,6 +60,16 @@ bool leases_row(struct leases *l, const struct ulid *self, const struct row *row
     }
     arena_deinit(&mem);
     return elsewhere;
+}
+
+struct ulid leases_name_id(struct bytes name)
+{
+    uint64_t halves[2] = {hash64(name), hash64_pair(name, bytes_str("lease"))};
+    struct ulid id = {.b = {0xff}}; /* a time that no clock will show */
+
+    for (size_t i = 1; i < sizeof(id.b); i++)
+        id.b[i] = (uint8_t)(halves[i / 8] >> (8 * (i % 8)));
+    return id;
 }
 
 const struct lease_known *leases_find(const struct leases *l, const struct ulid *service,

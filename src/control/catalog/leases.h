@@ -40,6 +40,8 @@ void leases_deinit(struct leases *l);
 /* A row of table lease, as it is now. True: another host has renewed what it had, and nothing follows from that: who
  * waits for the lease's end sees then that it is later. */
 bool leases_row(struct leases *l, const struct ulid *self, const struct row *row, kith_time now_us);
+/* Stands for a service's name in the keys of the table. No service has such an id. */
+struct ulid leases_name_id(struct bytes name);
 /* NULL: nobody ever had it. */
 const struct lease_known *leases_find(const struct leases *l, const struct ulid *service,
                                       const struct slot *slot);

@@ -1,5 +1,6 @@
 #include "control/catalog/voters.h"
 
+#include "base/plant.h"
 #include "control/catalog/catalog.h"
 #include "control/catalog/service_status.h"
 
@@ -31,15 +32,10 @@ uint32_t voters_find(const struct voters *v, const struct ulid *node)
     return i;
 }
 
-/* One that nobody has spoken of here yet is there all the same; and whoever leaves still answers for itself. Of whom
- * nothing is known any more was forgotten, so long ago that the word of that is gone as well. */
-static bool counts(const struct catalog *c, const struct voter *v)
+enum first_start_stage voters_stage(const struct catalog *c)
 {
-    const struct member *m = members_get(c->members, &v->node);
-    bool left = m && m->state == MEMBER_STATE_LEFT && !ulid_equal(&v->node, &c->self);
-
-    return !m || (m->state != MEMBER_STATE_UNKNOWN && !m->forgotten && !left &&
-                  (!m->row || m->row->anew == v->anew));
+    return c->voters.first_start && !c->voters.stamp ? c->voters.first_start->stage
+                                                     : FIRST_START_OVER;
 }
 
 bool voters_have(const struct catalog *c, const struct ulid *node)
@@ -48,7 +44,7 @@ bool voters_have(const struct catalog *c, const struct ulid *node)
     uint32_t at = voters_find(&c->voters, node);
 
     if (c->voters.stamp)
-        return at < c->voters.n && counts(c, &c->voters.list[at]);
+        return at < c->voters.n && votes_can_cast(&c->voters.list[at], m);
     return m && m->row &&
            (ulid_equal(node, &c->self) ||
             (!m->forgotten && (m->state == MEMBER_STATE_ALIVE || m->state == MEMBER_STATE_DEAD)));
@@ -56,10 +52,18 @@ bool voters_have(const struct catalog *c, const struct ulid *node)
 
 /* ---- all of them ---- */
 
-/* The next that has a vote; *at is 0 at first. NULL: there is none. */
+static bool has_left(const struct catalog *c, const struct ulid *node)
+{
+    const struct member *m = members_get(c->members, node);
+
+    return m && m->state == MEMBER_STATE_LEFT && !ulid_equal(node, &c->self);
+}
+
+/* Every listed voter counts towards the size of a majority, whatever became of it. *at is 0 at first. */
 static const struct ulid *next_of_set(const struct catalog *c, uint32_t *at)
 {
-    while (*at < c->voters.n && !counts(c, &c->voters.list[*at]))
+    while (PLANTED(PLANT_LEAVER_UNCOUNTED) && *at < c->voters.n &&
+           has_left(c, &c->voters.list[*at].node))
         ++*at;
     return *at < c->voters.n ? &c->voters.list[(*at)++].node : NULL;
 }
@@ -82,15 +86,20 @@ static const struct ulid *next(const struct catalog *c, struct voter_walk *w)
     return c->voters.stamp ? next_of_set(c, &w->at) : next_of_all(c, &w->member);
 }
 
+static bool is_there(const struct catalog *c, const struct ulid *node)
+{
+    return node_lives(c, node) && voters_have(c, node);
+}
+
 struct quorum quorum_of(const struct catalog *c)
 {
     struct voter_walk w = {0};
-    struct quorum q = {0};
+    struct quorum q = {.waits = voters_stage(c) != FIRST_START_OVER};
     const struct ulid *node;
 
     while ((node = next(c, &w)) != NULL) {
         q.known++;
-        q.alive += node_lives(c, node);
+        q.alive += is_there(c, node);
     }
     return q;
 }
@@ -106,12 +115,19 @@ static void say_those(struct buf *out, const struct catalog *c, bool live, const
     uint32_t n = 0;
 
     while ((node = next(c, &w)) != NULL) {
-        if (node_lives(c, node) != live || ++n > NAMED_MAX)
+        if (is_there(c, node) != live || ++n > NAMED_MAX)
             continue;
         buf_printf(out, "%s" BYTES_FMT, n == 1 ? before : ", ", BYTES_ARG(node_name(c, node)));
     }
     if (n > NAMED_MAX)
         buf_printf(out, " and %u more", n - NAMED_MAX);
+}
+
+static void say_first_start(struct buf *out, const struct first_start *f)
+{
+    buf_str(out, "this host started empty and has no voter set yet");
+    if (f->silent.len)
+        buf_printf(out, ": it waits for its seeds " BYTES_FMT, BYTES_ARG(buf_bytes(&f->silent)));
 }
 
 const char *quorum_say(struct arena *mem, const struct catalog *c, const char *before,
@@ -120,14 +136,17 @@ const char *quorum_say(struct arena *mem, const struct catalog *c, const char *b
     struct quorum q = quorum_of(c);
     struct buf text = {0};
 
-    if (q.known)
-        buf_printf(&text, "%u of %u voters are there", q.alive, q.known);
-    else
+    if (!q.known) {
         buf_str(&text, "this host has not joined its cluster yet");
-    say_those(&text, c, /* live= */ true, ": ");
-    say_those(&text, c, /* live= */ false, "; away: ");
+    } else if (q.waits) {
+        say_first_start(&text, c->voters.first_start);
+    } else {
+        buf_printf(&text, "%u of %u voters are there", q.alive, q.known);
+        say_those(&text, c, /* live= */ true, ": ");
+        say_those(&text, c, /* live= */ false, "; away: ");
+    }
     if (q.known && !quorum_lives(q))
-        buf_str(&text, " (`kith forget` whoever does not come back)");
+        buf_str(&text, " (if hosts are permanently lost, see `kith voters reset`)");
     const char *ret = arena_printf(mem, "%s%s%s", before, buf_cstr(&text), after);
 
     buf_deinit(&text);

@@ -11,14 +11,11 @@
  *
  * A host that has not joined yet has no vote, and knows of none.
  *
- * Whoever left or was forgotten has none, from when that is heard of: that is a person's word that it does not come
- * back. One that was forgotten and began again has one as soon as it is taken into a later set.
+ * A listed voter counts towards the size of a majority until a majority removes it, even if it left, was forgotten or
+ * lost its data. In the last two cases it cannot vote.
  */
 #include "base/buf.h"
 #include "state/votes.h"
-#include "wire/gen/key.h"
-
-#define VOTERS_MAX VOTERS_ROW_VOTERS_MAX_ITEMS
 
 struct catalog;
 struct member;
@@ -37,23 +34,27 @@ struct voters {      /* a zeroed one is valid: there is no set */
     uint32_t n;
     struct voter_score
         scores[VOTERS_MAX]; /* of those in the list; noted since it is asked with each decision */
+    const struct first_start *first_start; /* borrowed; NULL: over */
 };
 
 /* A row as it is now; of other tables than voters it is passed over. */
 void voters_row(struct voters *v, const struct row *row);
 /* The place in the set; voters.n: it is not in it. */
 uint32_t voters_find(const struct voters *v, const struct ulid *node);
-/* Whether its vote counts. */
+/* FIRST_START_OVER once there is a set. */
+enum first_start_stage voters_stage(const struct catalog *c);
+/* Whether it can vote. */
 bool voters_have(const struct catalog *c, const struct ulid *node);
 
 struct quorum { /* votes there are, and those of hosts that live, as seen here */
     uint32_t known, alive;
+    bool waits; /* this host started empty and may not decide yet */
 };
 
 struct quorum quorum_of(const struct catalog *c);
 static inline bool quorum_lives(struct quorum q)
 {
-    return q.alive > q.known / 2;
+    return !q.waits && q.alive > q.known / 2;
 }
 
 /* Who is there, and who is not, between these texts: "2 of 5 voters are there: a, b; away: c, d, e". In mem. */

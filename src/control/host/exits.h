@@ -11,6 +11,8 @@
  */
 #include "control/common/context.h"
 
+#define EXITS_LEASE_LOST "lost its lease" /* local.ill of a run */
+
 struct local;
 struct locals;
 

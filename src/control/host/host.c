@@ -209,7 +209,7 @@ static void try_start(struct place *place, struct locals *locals, struct context
         return;
     }
     if (i->run_ms) {
-        if (run_here_may_start(locals, c, t, i))
+        if (run_here_may_start(locals, c, t, i) && sole_may_start(locals, c, t, i, at_us))
             lifecycle_begin(locals, c, t, i);
         return;
     }

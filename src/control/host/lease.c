@@ -3,13 +3,14 @@
 #include "base/plant.h"
 #include "control/catalog/realm_rows.h"
 #include "control/catalog/stopping.h"
+#include "control/host/exits.h"
 #include "control/host/launch.h"
 #include "control/host/lifecycle.h"
 #include "control/host/local.h"
 
 bool lease_is_needed(const struct local *i)
 {
-    return i->spec && i->spec->partition == PARTITION_QUORUM && !i->run_ms;
+    return i->spec && i->spec->partition == PARTITION_QUORUM;
 }
 
 /* ---- its row ---- */
@@ -20,9 +21,9 @@ struct held { /* the row, as it is known here; number 0: there is none */
     bool ours;         /* it names this instance, which has not ended */
 };
 
-static struct held look_at(const struct context *c, const struct local *i)
+static struct held look_at(const struct context *c, const struct local *i, const struct ulid *id)
 {
-    const struct lease_known *lease = leases_find(&c->catalog.leases, &i->service, &i->slot);
+    const struct lease_known *lease = leases_find(&c->catalog.leases, id, &i->slot);
     struct held ret = {.over_us = lease_over_us(lease)};
 
     if (!lease)
@@ -33,19 +34,49 @@ static struct held look_at(const struct context *c, const struct local *i)
     return ret;
 }
 
+static bool uses_names(const struct context *c)
+{
+    return members_feature(c->catalog.members) >= FEATURE_NAME_LEASES &&
+           !PLANTED(PLANT_NO_NAME_LEASE);
+}
+
+/* The row for the slot of its service's name. The name outlasts the removal of the service. */
+static struct held look_at_name(const struct context *c, struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    if (s && s->known)
+        i->lease.name = leases_name_id(s->row.name);
+    else if (ulid_is_zero(&i->lease.name))
+        i->lease.name = leases_name_id(i->spec->name);
+    return uses_names(c) ? look_at(c, i, &i->lease.name) : (struct held){0};
+}
+
+static uint64_t next_name_number(const struct context *c, const struct held *named)
+{
+    return uses_names(c) ? named->row.number + 1 : 0;
+}
+
+/* Another instance may still run by it. */
+static bool is_taken(const struct turn *t, const struct held *held)
+{
+    return !held->ours && t->now_us < held->over_us && !PLANTED(PLANT_LEASE_TAKEN);
+}
+
 /* What was asked for and not answered is asked again as it was: whichever of them is granted, the answer is known by
  * its time. After LEASE_FRESH that would be old, and the time counts from now. */
 static void ask(struct locals *locals, const struct turn *t, struct local *i, enum lease_step step,
-                const struct lease_row *row, kith_time *at_us)
+                const struct lease_row *row, uint64_t name_number, kith_time *at_us)
 {
     struct lease *l = &i->lease;
 
-    if (l->step != step || l->ask.number != row->number ||
+    if (l->step != step || l->ask.number != row->number || l->name_number != name_number ||
         t->boot_us >= l->ask.asked_us + LEASE_FRESH) {
         if (l->step != step)
             l->since_us = t->now_us;
         l->step = step;
         l->ask = *row;
+        l->name_number = name_number;
         l->ask.asked_us = t->boot_us;
         l->again_us = t->now_us;
     }
@@ -93,12 +124,14 @@ static void say_wait(struct context *c, struct turn *t, struct local *i, const s
 }
 
 /* Higher than any before, also of a service of that name that was removed. */
-static uint64_t next_fence(const struct turn *t, const struct local *i, const struct held *held)
+static uint64_t next_fence(const struct turn *t, const struct local *i, const struct held *held,
+                           const struct held *named)
 {
     uint64_t now_ms = t->wall_us > 0 ? (uint64_t)(t->wall_us / KITH_MS) : 0;
     uint64_t from = now_ms + realm_rows_fence(t->state, i->spec->name);
+    uint64_t last = held->row.fence > named->row.fence ? held->row.fence : named->row.fence;
 
-    return held->row.fence >= from ? held->row.fence + 1 : from;
+    return last >= from ? last + 1 : from;
 }
 
 /* Until everything that the process started is killed at the latest. */
@@ -113,7 +146,8 @@ bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, s
                      kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct held held = look_at(c, i);
+    struct held held = look_at(c, i, &i->service), named = look_at_name(c, i);
+    const struct held *awaited = is_taken(t, &held) ? &held : &named;
 
     if (is_granted(t, l, &held)) {
         l->step = LEASE_RESTS; /* for this one start */
@@ -123,19 +157,19 @@ bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, s
         return true;
     }
     /* Nothing of ours runs. */
-    l->awaits = !held.ours && t->now_us < held.over_us && !PLANTED(PLANT_LEASE_TAKEN);
+    l->awaits = is_taken(t, awaited);
     if (l->awaits) {
-        *at_us = kith_time_min(*at_us, held.over_us);
+        *at_us = kith_time_min(*at_us, awaited->over_us);
     } else {
         struct lease_row want = {.node = c->self,
                                  .instance = i->id,
                                  .number = held.row.number + 1,
-                                 .fence = next_fence(t, i, &held),
+                                 .fence = next_fence(t, i, &held, &named),
                                  .lasts_ms = lasts_ms(i->spec)};
 
-        ask(locals, t, i, LEASE_STARTS, &want, at_us);
+        ask(locals, t, i, LEASE_STARTS, &want, next_name_number(c, &named), at_us);
     }
-    say_wait(c, t, i, &held);
+    say_wait(c, t, i, awaited);
     return false;
 }
 
@@ -155,7 +189,7 @@ static void extend(struct turn *t, struct local *i, const struct lease_row *row)
                         });
 }
 
-static void renew(struct locals *locals, struct turn *t, struct local *i,
+static void renew(struct locals *locals, const struct context *c, struct turn *t, struct local *i,
                   const struct lease_row *row, kith_time *at_us)
 {
     kith_time left_us = row->asked_us + LEASE_RENEW - t->boot_us;
@@ -166,25 +200,38 @@ static void renew(struct locals *locals, struct turn *t, struct local *i,
         *at_us = kith_time_min(*at_us, t->now_us + left_us);
         return;
     }
+    struct held named = look_at_name(c, i);
+
     want.number++;
-    ask(locals, t, i, LEASE_KEEPS, &want, at_us);
+    if (is_taken(t, &named))
+        *at_us = kith_time_min(*at_us, named.over_us);
+    else
+        ask(locals, t, i, LEASE_KEEPS, &want, next_name_number(c, &named), at_us);
+}
+
+/* A run of a job that is stopped for its lease has failed. */
+static void stop(struct context *c, struct turn *t, struct local *i, const char *why)
+{
+    lifecycle_stop(c, t, i, /* again= */ i->run_ms != 0, why);
+    if (i->run_ms)
+        i->ill = EXITS_LEASE_LOST;
 }
 
 static void keep(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                  kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct held held = look_at(c, i);
+    struct held held = look_at(c, i, &i->service);
 
     if (l->lapsed) /* kith-run may have decided so, too */
         return;
     if (held.row.number && !held.ours) {
         if (i->phase == PHASE_UP)
-            lifecycle_stop(c, t, i, /* again= */ false, "another one has the lease of its slot");
+            stop(c, t, i, "another one has the lease of its slot");
         return;
     }
     if (held.ours)
-        renew(locals, t, i, &held.row, at_us);
+        renew(locals, c, t, i, &held.row, at_us);
     if (i->phase != PHASE_UP || !l->until_us)
         return;
     kith_time left_us = l->until_us - LEASE_LAST - t->boot_us;
@@ -194,8 +241,7 @@ static void keep(struct locals *locals, struct context *c, struct turn *t, struc
     if (left_us > 0)
         return;
     l->lapsed = true;
-    lifecycle_stop(c, t, i, /* again= */ false,
-                   "its lease has run out: more than half of the voters have to renew it");
+    stop(c, t, i, "its lease has run out: more than half of the voters have to renew it");
 }
 /* ---- end ---- */
 
@@ -203,17 +249,17 @@ static void give_back(struct locals *locals, struct context *c, struct turn *t, 
                       kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct held held = look_at(c, i);
-    struct lease_row want = held.row;
+    struct held held = look_at(c, i, &i->service), named = look_at_name(c, i);
+    struct lease_row want = held.ours ? held.row : named.row;
 
-    if (!held.ours) {
+    if (!held.ours && !named.ours) {
         l->step = LEASE_RESTS;
         l->ends = false;
         return;
     }
-    want.number++;
+    want.number = held.ours ? want.number + 1 : 0; /* that row is deleted with its service */
     want.ended = true;
-    ask(locals, t, i, LEASE_ENDS, &want, at_us);
+    ask(locals, t, i, LEASE_ENDS, &want, named.ours ? named.row.number + 1 : 0, at_us);
     l->ends = t->now_us < l->since_us + LEASE_ENDED;
 }
 

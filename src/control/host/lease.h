@@ -16,6 +16,10 @@
  * write of the row names the number that it follows on, so of several that want it one gets it, and none that did not
  * know of a renewal.
  *
+ * A service that is removed and created again, or created on both sides of a partition, has two ids. So each decision
+ * also writes a second row, for the slot of the service's name, and needs both to be free. Those rows are never
+ * deleted. A run of a job with `partition: quorum` holds the lease of the job's one slot.
+ *
  * Terms are counted by the clock that goes on while a host is suspended (turn.boot_us).
  */
 #include "control/common/context.h"

@@ -237,7 +237,10 @@ void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, 
     checking_end(i);
     local_intend_no_more(t, i);
     exits_print(&how, i);
-    if (was != PHASE_ENDING && e->lapsed) {
+    if (was != PHASE_ENDING && e->lapsed && i->run_ms) {
+        i->ill = EXITS_LEASE_LOST;
+        exits_cut_short(locals, c, t, i);
+    } else if (was != PHASE_ENDING && e->lapsed) {
         local_say(i, "its lease had run out while this daemon was away");
         lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
     } else if (was != PHASE_ENDING) {

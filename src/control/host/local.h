@@ -75,7 +75,9 @@ enum lease_step { LEASE_RESTS, LEASE_STARTS, LEASE_KEEPS, LEASE_ENDS };
 
 struct lease { /* zeroed: it has none */
     enum lease_step step;
-    struct lease_row ask; /* its row is to be so */
+    struct lease_row ask; /* its row is to be so; number 0: not asked for */
+    struct ulid name;     /* leases_name_id() of its service's name, */
+    uint64_t name_number; /* and the number that this second row is to have; 0: not asked for */
     kith_time since_us;   /* `step` is what it is */
     kith_time again_us;   /* it is asked for again */
     bool sends;           /* now */

@@ -78,7 +78,9 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
 
 bool run_here_is_witness(const struct context *c, const struct turn *t, const struct local *i)
 {
-    if (!i->run_ms || i->state != INSTANCE_STATE_REFUSED)
+    bool unstarted = i->state == INSTANCE_STATE_STOPPED && !i->started_ms && !i->done;
+
+    if (!i->run_ms || (i->state != INSTANCE_STATE_REFUSED && !unstarted))
         return false;
     struct ulid holder = holder_of(t, i);
 

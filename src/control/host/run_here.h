@@ -21,7 +21,7 @@ bool run_here_is_over(const struct context *c, const struct turn *t, const struc
 /* PHASE_IDLE: it is one of the last. */
 bool run_here_is_kept(const struct locals *locals, const struct local *i);
 
-/* This host was granted it and did not start it. Its row has to say so until another host has been granted the run. */
+/* This host was granted it and did not start it. Its row has to say so until it starts the run, or another host is granted it. */
 bool run_here_is_witness(const struct context *c, const struct turn *t, const struct local *i);
 /* This host could not start it, and others have had their turn: it is handed on no more, and has failed. */
 bool run_here_is_hopeless(const struct turn *t, const struct local *i);

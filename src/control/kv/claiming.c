@@ -8,11 +8,11 @@
 
 /* Nobody waits for what comes of it: the row tells. */
 static void propose(struct key_store *store, struct context *c, struct turn *t,
-                    const struct key_op *op)
+                    const struct key_op *ops, uint32_t ops_n)
 {
     struct buf payload = {0};
 
-    change_keys_encode(&payload, &(struct change_keys){.ops = op, .ops_n = 1});
+    change_keys_encode(&payload, &(struct change_keys){.ops = ops, .ops_n = ops_n});
     proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
     buf_deinit(&payload);
 }
@@ -26,20 +26,27 @@ static void propose_run(struct key_store *store, struct context *c, struct turn 
     propose(store, c, t,
             &(struct key_op){.kind = KEY_OP_KIND_CLAIM,
                              .key = ulid_bytes(&claim->service),
-                             .value = buf_bytes(&run)});
+                             .value = buf_bytes(&run)},
+            1);
     buf_deinit(&run);
 }
 
 static void propose_lease(struct key_store *store, struct context *c, struct turn *t,
                           const struct claim_lease *claim)
 {
-    struct buf row = {0};
+    struct lease_row named = claim->row;
+    struct buf values[2] = {{0}};
 
-    lease_row_encode(&row, &claim->row);
-    propose(
-        store, c, t,
-        &(struct key_op){.kind = KEY_OP_KIND_LEASE, .key = claim->key, .value = buf_bytes(&row)});
-    buf_deinit(&row);
+    named.number = claim->name_number;
+    lease_row_encode(&values[0], &claim->row);
+    lease_row_encode(&values[1], &named);
+    const struct key_op ops[] = {
+        {.kind = KEY_OP_KIND_LEASE, .key = claim->key, .value = buf_bytes(&values[0])},
+        {.kind = KEY_OP_KIND_LEASE, .key = claim->name_key, .value = buf_bytes(&values[1])}};
+
+    propose(store, c, t, ops, claim->name_key.len ? 2 : 1);
+    buf_deinit(&values[0]);
+    buf_deinit(&values[1]);
 }
 
 void claiming_receive(struct key_store *store, struct context *c, struct turn *t,
@@ -101,30 +108,46 @@ static void ask(struct key_store *store, struct context *c, struct turn *t, cons
     buf_deinit(&out);
 }
 
-void claiming_lease(struct key_store *store, struct context *c, struct turn *t, struct bytes key,
-                    const struct lease_row *row)
+static void send_lease(struct key_store *store, struct context *c, struct turn *t,
+                       const struct claim_lease *claim)
 {
-    struct claim_lease claim = {.key = key, .row = *row};
     const struct member *keeper = keeper_of(c);
     struct buf out = {0};
 
     if (keeper) {
-        claim_lease_encode(&out, &claim);
+        claim_lease_encode(&out, claim);
         send(t, keeper, WIRE_CLAIM_LEASE, &out);
     } else {
-        propose_lease(store, c, t, &claim);
+        propose_lease(store, c, t, claim);
     }
     buf_deinit(&out);
+}
+
+void claiming_lease(struct key_store *store, struct context *c, struct turn *t, struct bytes key,
+                    const struct lease_row *row)
+{
+    send_lease(store, c, t, &(struct claim_lease){.key = key, .row = *row});
 }
 
 static void ask_lease(struct key_store *store, struct context *c, struct turn *t,
                       const struct local *i)
 {
-    struct buf key = {0};
+    const struct lease *l = &i->lease;
+    struct claim_lease claim = {.row = l->ask};
+    struct buf key = {0}, name_key = {0};
 
     placement_key_put(&key, &i->service, &i->slot);
-    claiming_lease(store, c, t, buf_bytes(&key), &i->lease.ask);
+    placement_key_put(&name_key, &l->name, &i->slot);
+    claim.key = buf_bytes(l->ask.number ? &key : &name_key);
+    if (!l->ask.number) {
+        claim.row.number = l->name_number;
+    } else if (l->name_number) {
+        claim.name_key = buf_bytes(&name_key);
+        claim.name_number = l->name_number;
+    }
+    send_lease(store, c, t, &claim);
     buf_deinit(&key);
+    buf_deinit(&name_key);
 }
 
 kith_time claiming_settle(struct key_store *store, struct locals *locals, struct context *c,

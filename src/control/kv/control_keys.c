@@ -1,6 +1,7 @@
 #include "control/kv/control_keys.h"
 
 #include "base/mem.h"
+#include "base/plant.h"
 #include "control/catalog/realm_rows.h"
 #include "control/catalog/service_status.h"
 #include "control/common/context.h"
@@ -121,8 +122,12 @@ static bool has_ended(struct key_store *store, struct context *c, struct turn *t
     struct buf key = {0};
     struct session_row value;
     struct ulid node;
+    const struct session_place *counts =
+        session_places_find(&store->sessions.places, &l->session, &c->self).counts;
 
-    if (sessions_valid(store, c, t, &l->session, &node, &value)) {
+    /* The voters need a row that ends it, which follows the death of its host in a moment (orphans.h). */
+    if (sessions_valid(store, c, t, &l->session, &node, &value) ||
+        (counts && !counts->ended && renewals_are_confirmed(c))) {
         l->unknown_us = KITH_NEVER;
         return false;
     }
@@ -150,16 +155,29 @@ bool control_keys_keeper(const struct context *c, struct ulid *ret)
     return place_voter(&c->catalog, &keeper_id, ret);
 }
 
+/* With the rows that show that its session has ended, for the voters (renewals.h). */
 static void end_lock(struct key_store *store, struct context *c, struct turn *t,
                      const struct key_lock *l)
 {
     struct key_op op = {.kind = KEY_OP_KIND_END_LOCK, .key = l->key, .session = l->session};
-    struct change_keys request = {.ops = &op, .ops_n = 1};
-    struct buf payload = {0};
+    struct bytes records[2];
+    struct change_keys request = {
+        .ops = &op, .ops_n = 1, .strict = renewals_are_confirmed(c), .records = records};
+    struct buf payload = {0}, key = {0};
 
+    instance_key_put(&key, &l->node, &l->session);
+    owners_sign(t->state);
+    const struct row *rows[] = {state_held(t->state, TABLE_ID_SESSION, buf_bytes(&key)),
+                                sessions_find(store, c, t, &l->session)};
+
+    for (size_t i = 0; i < 2; i++) {
+        if (rows[i])
+            records[request.records_n++] = rows[i]->record;
+    }
     change_keys_encode(&payload, &request);
     proposer_take(store, c, t, /* in= */ NULL, /* forwarded= */ false, buf_bytes(&payload));
     buf_deinit(&payload);
+    buf_deinit(&key);
 }
 
 kith_time control_keys_settle(struct key_store *store, struct context *c, struct turn *t)
@@ -250,11 +268,12 @@ static int put(struct turn *t, const struct key_op *op, struct arena *mem)
     return r;
 }
 
+/* Also a key that this host lacks: an earlier write of it may not have arrived yet. */
 static int erase(struct turn *t, struct bytes key)
 {
-    int r = state_delete(t->state, TABLE_ID_KEY, key, /* major= */ 0);
-
-    return r == STATE_OLD ? 0 : r; /* it is not there */
+    if (PLANTED(PLANT_DELETE_SKIPPED) && !state_get(t->state, TABLE_ID_KEY, key))
+        return 0;
+    return state_delete_unseen(t->state, TABLE_ID_KEY, key);
 }
 
 static int erase_tree(struct turn *t, struct bytes prefix)

@@ -36,8 +36,8 @@ static const char *take_lease(struct grants *g, struct turn *t, const struct key
     if (lease_row_decode(&want, op->value, mem, &err) ||
         (row && lease_row_decode(&is, row->value, mem, &err)))
         return "that is no lease";
-    if (want.number != is.number + 1)
-        return NULL;
+    if (want.number != is.number + 1) /* an error, so that the claim's other row stays too */
+        return "the lease has changed";
     g->lease = want;
     g->lease_changed = true;
     return NULL;

@@ -7,6 +7,7 @@
 #include "control/kv/paxos/acceptor.h"
 #include "control/kv/paxos/proposer.h"
 #include "control/kv/paxos/voting.h"
+#include "control/kv/renewals.h"
 #include "control/kv/sessions.h"
 
 struct key_store { /* a zeroed one is valid and empty */
@@ -16,6 +17,7 @@ struct key_store { /* a zeroed one is valid and empty */
     struct voting voting;   /* who decides with it */
     struct acceptor holder; /* what it holds of what proposers decide */
     struct sessions sessions;
+    struct renewals renewals;
     struct forwardings handovers; /* requests that other peers answer */
 };
 

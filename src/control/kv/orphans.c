@@ -76,8 +76,12 @@ static kith_time end_of(const struct context *c, const struct turn *t,
 }
 
 /* Its own row is not needed any more: another one's counts, or the session has ended and nobody has another. */
-static bool is_done(const struct session_group *g)
+static bool is_done(const struct session_group *g, kith_time now_us)
 {
+    /* The voters' confirmations of a recent renewal hang on the row (renewals.h). Its TTL removes it. */
+    if (g->own && !g->own->ended && g->counts->expired && g->own->confirmed_us &&
+        now_us < g->own->confirmed_us + g->own->ttl_ms * KITH_MS)
+        return false;
     return g->own && (g->own != g->counts || (g->own->ended && g->n == 1));
 }
 
@@ -91,7 +95,7 @@ static void look(struct key_store *store, struct context *c, struct turn *t)
 
         for (; p != g.next; p = TREE_NEXT(session_places, /* tree= */ NULL, p))
             p->end_us = decides && p == g.counts ? end_of(c, t, p) : KITH_NEVER;
-        if (is_done(&g))
+        if (is_done(&g, t->now_us))
             sessions_drop(store, c, t, &g.own->id);
     }
 }
@@ -104,6 +108,7 @@ static void end(struct key_store *store, struct context *c, struct turn *t, cons
 
     if (sessions_read(store, c, t, id, &node, &row, &mem)) {
         row.moves++;
+        row.expired = session_lives(c, &node, &row);
         row.ended = true;
         (void)sessions_write(store, c, t, id, &row);
     }

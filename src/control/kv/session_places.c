@@ -49,6 +49,7 @@ void session_places_row(struct session_places *all, const struct row *row)
         p->ttl_ms = says.ttl_ms;
         p->moves = says.moves;
         p->ended = says.ended;
+        p->expired = says.expired;
         p->unwatched = says.unwatched;
     }
     arena_deinit(&mem);
@@ -56,7 +57,7 @@ void session_places_row(struct session_places *all, const struct row *row)
 
 struct session_group session_places_group(struct session_place *first, const struct ulid *self)
 {
-    struct session_group g = {0};
+    struct session_group g = {.first = first};
     struct session_place *p = first;
 
     for (; p && ulid_equal(&p->id, &first->id); p = TREE_NEXT(session_places, NULL, p)) {

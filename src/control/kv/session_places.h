@@ -14,7 +14,8 @@ struct session_place {
     TREE_ENTRY(session_place) by_id;
     struct ulid id, node;
     uint32_t ttl_ms, moves;
-    bool ended, unwatched;
+    bool ended, expired, unwatched;
+    kith_time confirmed_us; /* renewals.h: when this voter last confirmed a renewal; 0: never */
     kith_time
         end_us; /* orphans.h: it ends then, unless it is renewed; KITH_NEVER: not by this peer */
 };
@@ -36,6 +37,7 @@ void session_places_row(struct session_places *all, const struct row *row);
 
 /* Those of one session. */
 struct session_group {
+    struct session_place *first;
     struct session_place *counts; /* NULL: there is none */
     struct session_place *own;    /* `self`'s; NULL: it has none */
     uint32_t n;

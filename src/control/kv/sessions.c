@@ -253,9 +253,9 @@ kith_time sessions_settle(struct key_store *store, struct context *c, struct tur
 
 /* ---- requests ---- */
 
-static void tell(struct key_store *store, struct context *c, struct turn *t,
-                 const struct incoming *in, bool forwarded, const struct ulid *id,
-                 const struct session_row *row)
+void sessions_tell(struct key_store *store, struct context *c, struct turn *t,
+                   const struct incoming *in, bool forwarded, const struct ulid *id,
+                   const struct session_row *row)
 {
     struct session_told told = {
         .id = *id, .node = c->self, .session = *row, .told = forwarded ? 0 : keys_fed(store)};
@@ -303,13 +303,13 @@ void sessions_open(struct key_store *store, struct context *c, struct turn *t,
 
     request.session.opened = hlc_from_wall(t->wall_us);
     request.session.moves = 0;
-    request.session.ended = false;
+    request.session.ended = request.session.expired = false;
     if (why)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", why);
     else if (sessions_write(store, c, t, &id, &request.session) != 0)
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this cannot be written now");
     else
-        tell(store, c, t, in, /* forwarded= */ false, &id, &request.session);
+        sessions_tell(store, c, t, in, /* forwarded= */ false, &id, &request.session);
     arena_deinit(&mem);
 }
 
@@ -359,7 +359,10 @@ void sessions_renew(struct key_store *store, struct context *c, struct turn *t,
              "this side of the cluster is the smaller one: the other may have ended the session");
     } else {
         renew(store, c, t, &request.id, row.ttl_ms);
-        tell(store, c, t, in, forwarded, &request.id, &row);
+        if (renewals_are_confirmed(c))
+            renewals_begin(store, c, t, in, forwarded, &request.id);
+        else
+            sessions_tell(store, c, t, in, forwarded, &request.id, &row);
     }
     arena_deinit(&mem);
 }
@@ -376,7 +379,7 @@ void sessions_end(struct key_store *store, struct context *c, struct turn *t,
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if (find_here(store, c, t, in, forwarded, &request.id, &row, &mem)) {
         end(store, c, t, &request.id);
-        tell(store, c, t, in, forwarded, &request.id, &row);
+        sessions_tell(store, c, t, in, forwarded, &request.id, &row);
     }
     arena_deinit(&mem);
 }

@@ -7,8 +7,8 @@
  *
  * A session ends when it is ended, when its TTL passes without being renewed, and, unless it is `unwatched`, when its
  * node is held for dead and is not restarting: then everybody takes it for ended, and the node ends it for good when it
- * hears of that. After a restart of its peer its TTL begins again. A peer whose side of the cluster may be the smaller
- * one renews nothing: the others may have ended it.
+ * hears of that. After a restart of its peer its TTL begins again. The voters confirm each
+ * renewal (renewals.h).
  *
  * At most SESSIONS_MAX are opened at one peer.
  */
@@ -69,6 +69,11 @@ bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
                     const struct ulid *id, struct ulid *ret_node, struct session_row *ret);
 /* Of one whose row is there. */
 bool session_lives(const struct context *c, const struct ulid *node, const struct session_row *row);
+
+/* Answers a request with the session. */
+void sessions_tell(struct key_store *store, struct context *c, struct turn *t,
+                   const struct incoming *in, bool forwarded, const struct ulid *id,
+                   const struct session_row *row);
 
 /* -- for orphans.h: this peer's own row of it -- */
 

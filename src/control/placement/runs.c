@@ -1,6 +1,7 @@
 #include "control/placement/runs.h"
 
 #include "base/hlc.h"
+#include "base/plant.h"
 #include "control/catalog/claims.h"
 #include "control/catalog/schedule.h"
 #include "control/common/context.h"
@@ -190,6 +191,30 @@ static enum run_course silent(struct place *place, const struct context *c, cons
     return RUN_GOES_ON;
 }
 
+/* Its host withdrew it before the grant arrived there, and starts it when the placement names that host again. */
+static bool awaits_placement(const struct instance *i)
+{
+    struct arena mem = {0};
+    bool awaits = i && i->state == INSTANCE_STATE_STOPPED && !i->done &&
+                  !instance_says(i, &mem)->started_ms && !PLANTED(PLANT_UNSTARTED_RUN_OVER);
+
+    arena_deinit(&mem);
+    return awaits;
+}
+
+static void place_at_holder(struct context *c, struct turn *t, struct job *j,
+                            const struct job_run *run)
+{
+    struct bytes reason = bytes_str("it was granted the run");
+    struct placement_row row = {.node = run->node,
+                                .instance = run->id,
+                                .reasons = &reason,
+                                .reasons_n = 1,
+                                .run_ms = run->run_ms};
+
+    (void)place_write(c, t, j->service, &j->slot, &row);
+}
+
 /* That host started it, or will. */
 static enum run_course claimed(struct place *place, struct context *c, struct turn *t,
                                struct job *j, const struct job_run *run)
@@ -203,7 +228,8 @@ static enum run_course claimed(struct place *place, struct context *c, struct tu
         come_again(place, t, RUNS_LOOK);
         return j->now_ms > run->run_ms + RUNS_LATE / KITH_MS ? RUN_OVER : RUN_GOES_ON;
     }
-    if (i->state == INSTANCE_STATE_PENDING || instance_state_runs((enum instance_state)i->state))
+    if (i->state == INSTANCE_STATE_PENDING || instance_state_runs((enum instance_state)i->state) ||
+        awaits_placement(i))
         return RUN_GOES_ON;
     bool never = i->state == INSTANCE_STATE_REFUSED && !instance_says(i, &mem)->started_ms;
 
@@ -216,7 +242,12 @@ static void tell_end(struct context *c, struct turn *t, const struct job *j,
 {
     const struct instance *i = run ? catalog_instance(&c->catalog, &run->node, &run->id) : NULL;
 
-    if (run && !(i && (i->done || i->state == INSTANCE_STATE_STOPPED)))
+    if (run && awaits_placement(i))
+        journal_add(t->journal, t->wall_us / KITH_MS, "job-lost", j->service->row.name,
+                    "run %s was granted to " BYTES_FMT
+                    ", which went away before it reported a start",
+                    ulid_text(&run->id).s, BYTES_ARG(node_name(&c->catalog, &run->node)));
+    else if (run && !(i && (i->done || i->state == INSTANCE_STATE_STOPPED)))
         journal_add(t->journal, t->wall_us / KITH_MS, "job-lost", j->service->row.name,
                     "nobody knows how run %s on " BYTES_FMT " ended: it is not repeated",
                     ulid_text(&run->id).s, BYTES_ARG(node_name(&c->catalog, &run->node)));
@@ -242,16 +273,8 @@ static void follow(struct place *place, struct context *c, struct turn *t, struc
             (void)place_run(place, c, t, j, &id, p->row.run_ms, "its host did not start it");
         break;
     case RUN_GOES_ON:
-        if (run && !ulid_equal(&run->node, &p->row.node)) {
-            struct bytes reason = bytes_str("it was granted the run");
-            struct placement_row row = {.node = run->node,
-                                        .instance = id,
-                                        .reasons = &reason,
-                                        .reasons_n = 1,
-                                        .run_ms = run->run_ms};
-
-            (void)place_write(c, t, j->service, &j->slot, &row);
-        }
+        if (run && !ulid_equal(&run->node, &p->row.node))
+            place_at_holder(c, t, j, run);
         break;
     }
 }
@@ -295,6 +318,18 @@ static bool is_due_once(const struct job *j, struct ulid *ret, int64_t *ret_ms)
            *ret_ms > j->claims.floor_ms;
 }
 
+/* The run of a `once` job was granted, but the placement that named its host has lost against an empty one. */
+static bool resume_once(struct context *c, struct turn *t, struct job *j, const struct ulid *id)
+{
+    const struct job_run *run = j->says->kind == JOB_KIND_ONCE ? claims_find(&j->claims, id) : NULL;
+
+    if (!run || !node_lives(&c->catalog, &run->node) ||
+        !awaits_placement(catalog_instance(&c->catalog, &run->node, id)))
+        return false;
+    place_at_holder(c, t, j, run);
+    return true;
+}
+
 static void begin(struct place *place, struct context *c, struct turn *t, struct job *j)
 {
     struct schedule schedule;
@@ -306,7 +341,7 @@ static void begin(struct place *place, struct context *c, struct turn *t, struct
         (void)place_run(place, c, t, j, &run, run_ms, "it was applied");
         return;
     }
-    if (zones_get(&c->zones, t, j->says->zone, &tz) != ZONES_KNOWN)
+    if (resume_once(c, t, j, &run) || zones_get(&c->zones, t, j->says->zone, &tz) != ZONES_KNOWN)
         return;
     schedule_look(j->says, tz, ulid_ms(&j->service->id), settled_ms(j), j->now_ms, &schedule);
     if (schedule.next_ms != INT64_MAX) {

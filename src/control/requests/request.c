@@ -20,6 +20,7 @@
 #include "control/host/yield.h"
 #include "control/kv/claiming.h"
 #include "control/kv/joining.h"
+#include "control/kv/paxos/voters_reset.h"
 #include "control/kv/session_list.h"
 #include "control/requests/answer.h"
 #include "control/requests/audit_requests.h"
@@ -417,13 +418,33 @@ static bool receive_flags(struct control *c, struct turn *t, const struct incomi
     return true;
 }
 
+/* The voters, and what they confirm outside of a decision. */
+static bool receive_votes(struct control *c, struct turn *t, const struct incoming *in)
+{
+    uint32_t kind = in->envelope->kind;
+
+    if (kind != WIRE_RESET_VOTERS && kind != WIRE_CONFIRM_RENEWAL && kind != WIRE_RENEWAL_CONFIRMED)
+        return false;
+    if (!allowed(t, in, kind == WIRE_RESET_VOTERS ? AUTHORITY_FORGET : AUTHORITY_GOSSIP,
+                 (struct bytes){0}))
+        return true;
+    if (kind == WIRE_RESET_VOTERS)
+        voters_reset_receive(&c->context, t, in);
+    else if (kind == WIRE_CONFIRM_RENEWAL)
+        renewals_receive_question(&c->store, &c->context, t, in);
+    else
+        renewals_receive_answer(&c->store, &c->context, in);
+    return true;
+}
+
 bool request_receive(struct control *c, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
 
     if (receive_question(c, t, in) || receive_peer(c, t, in) || receive_registration(c, t, in) ||
         receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
-        receive_flags(c, t, in) || receive_graph(c, t, in) || receive_registry(c, t, in))
+        receive_flags(c, t, in) || receive_graph(c, t, in) || receive_votes(c, t, in) ||
+        receive_registry(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:

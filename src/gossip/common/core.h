@@ -13,6 +13,7 @@
 #include "state/members.h"
 #include "state/sync.h"
 #include "state/turn.h"
+#include "state/votes.h"
 
 /* Counters of `kith info`, by name. */
 #define CORE_COUNTS(X)                                                                             \
@@ -86,6 +87,8 @@ struct core {
     struct buf host;      /* URI of whoever let it in, to whom it tells what it hears until then */
     bool by_host;         /* this step's frame came from there */
     struct newcomers guests;
+    struct first_start first_start; /* membership/first_start.h */
+    uint64_t store;                 /* member_row.store */
     uint64_t anew;      /* stamp of the last verdict that forgot this peer, see rejoin.h */
     bool begins_anew;   /* the rows are to be dropped, and the daemon to start once more */
     bool directed;      /* this step's frame came on a connection made for it, not from a PUB */

@@ -83,7 +83,7 @@ static void fill(const struct request *r, const struct turn *t, const struct mem
         .coord = place_of(r, t, &m->id, mem),
         .drained = drained_is(t->state, &m->id),
         .rests_ms = resting_is(t->state, &m->id, t->wall_us / KITH_MS),
-        .votes = votes_has(t->state, &m->id),
+        .votes = r->core->first_start.stage == FIRST_START_OVER && votes_has(t->state, m),
     };
     if (m->state == MEMBER_STATE_ALIVE && detect_suspects(r->detect, &m->id))
         ret->state = MEMBER_STATE_SUSPECT;
@@ -240,6 +240,18 @@ static const struct member *forgettable(const struct request *r, struct turn *t,
     return m;
 }
 
+#define NO_MAJORITY                                                                                \
+    "; warning: it stays in the voter set, because only a majority of the voters can remove it, "  \
+    "and no majority is alive. If the missing voters will not return, run `kith voters reset`"
+
+static const char *forgotten_text(bool revoked, bool no_majority)
+{
+    if (revoked)
+        return no_majority ? "forgotten, and its key revoked" NO_MAJORITY
+                           : "forgotten, and its key revoked";
+    return no_majority ? "forgotten" NO_MAJORITY : "forgotten";
+}
+
 static void forget_asked(const struct request *r, struct turn *t, const struct incoming *in)
 {
     struct forget forget;
@@ -261,7 +273,8 @@ static void forget_asked(const struct request *r, struct turn *t, const struct i
     }
     if (forget.revoke)
         admit_revoke(r->admit, t, &node);
-    changed.text = bytes_str(forget.revoke ? "forgotten, and its key revoked" : "forgotten");
+    changed.text = bytes_str(
+        forgotten_text(forget.revoke, votes_lack_majority_with(t->state, r->core->members, &node)));
     r->done->ack = forget.ack;
     changed_encode(&r->done->changed, &changed);
 }

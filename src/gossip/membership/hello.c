@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "gossip/membership/admit.h"
+#include "gossip/membership/first_start.h"
 
 static const struct token_rate key_rate = {ADMIT_HELLOS_KEY, ADMIT_HELLOS_KEY_BURST};
 static const struct token_rate all_rate = {ADMIT_HELLOS_ALL, ADMIT_HELLOS_ALL_BURST};
@@ -70,6 +71,7 @@ static void welcome(struct hello_context *h, struct turn *t, const struct incomi
         .ring_secret = node ? h->ring_secret : (struct key32){{0}},
         .rows = records,
         .rows_n = (uint32_t)n,
+        .set_pending = node && !h->core->insecure && first_start_set_is_pending(h->core, t),
     };
     struct buf payload = {0};
     hello_ok_encode(&payload, &ok);

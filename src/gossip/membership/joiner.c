@@ -1,6 +1,7 @@
 #include "gossip/membership/joiner.h"
 
 #include "base/mem.h"
+#include "gossip/membership/first_start.h"
 #include "gossip/membership/seeds.h"
 #include "pki/certificate.h"
 
@@ -251,6 +252,8 @@ static void start_token(struct joiner *j, struct turn *t, const struct event_sta
         state_put_local(t->state, bytes_str("cluster/id"), ulid_bytes(&grant.cluster));
         store_key(t, "ring/issuer", &grant.issuer);
         state_put_local(t->state, bytes_str("ring/certificate"), buf_bytes(&j->certificate));
+        if (!joiner_is_in(start))
+            first_start_begin(j->core, t, /* founder= */ !key32_is_zero(&token.ring_secret));
         if (key32_is_zero(&token.ring_secret))
             know_ring(t, &j->ring_public);
         else
@@ -280,6 +283,7 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
     buf_append(&j->name, start->name.data, start->name.len);
     j->sign_public = start->sign_public;
     seeds_start(&j->seeds, start);
+    first_start_load(j->core, start);
     if (start->insecure) {
         set_cluster(t, ulid_is_zero(&start->cluster) ? &insecure_cluster : &start->cluster);
         j->can_ask = true;
@@ -300,6 +304,7 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
     if (j->core->anew != 0 || !j->core->member)
         seek_members(j, t);
     seeds_stagger(&j->seeds, t->now_us, t->rng);
+    first_start_review(j->core, t, &j->seeds);
     bool may_wait = j->can_ask && (j->seeds.n > 0 || !j->core->member);
     j->alone_us = may_wait ? t->now_us + JOINER_ALONE : KITH_NEVER;
 }
@@ -358,20 +363,23 @@ static void accepted(struct joiner *j, struct turn *t, const struct incoming *in
             follow_up(j, t, in);
         for (uint32_t i = 0; !secret_missing && i < ok.rows_n; i++)
             (void)state_merge(t->state, ok.rows[i]); /* old news is no news */
+        if (!secret_missing && !ok.set_pending)
+            first_start_end(j->core, t);
+        first_start_review(j->core, t, &j->seeds);
     }
     arena_deinit(&mem);
 }
 
 bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in)
 {
-    if (in->envelope->kind == WIRE_HELLO_OK || in->envelope->kind == WIRE_HELLO_REFUSED)
-        j->alone_us = KITH_NEVER;
     if (in->envelope->kind == WIRE_HELLO_OK)
         accepted(j, t, in);
     else if (in->envelope->kind == WIRE_HELLO_REFUSED)
         refused(j, t, in);
     else
         return false;
+    if (j->core->first_start.silent.len == 0)
+        j->alone_us = KITH_NEVER;
     return true;
 }
 
@@ -386,10 +394,27 @@ static void say_hello(struct joiner *j, struct turn *t, struct seed *s)
     j->core->counts.hellos_sent++;
 }
 
-void joiner_met(struct joiner *j, const struct turn *t, const struct envelope *own)
+void joiner_met(struct joiner *j, struct turn *t, const struct envelope *own)
 {
-    if (own->kind == WIRE_HELLO && own->correlation > 0 && own->correlation <= j->seeds.n)
-        seeds_answered(&j->seeds.list[own->correlation - 1], t->now_us, &j->core->self);
+    if (own->kind != WIRE_HELLO || own->correlation == 0 || own->correlation > j->seeds.n)
+        return;
+    seeds_answered(&j->seeds.list[own->correlation - 1], t->now_us, &j->core->self);
+    first_start_review(j->core, t, &j->seeds);
+}
+
+void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member)
+{
+    if (j->core->first_start.stage == FIRST_START_OVER)
+        return;
+    first_start_review(j->core, t, &j->seeds);
+    if (!member || !core_alive(j->core, member))
+        return;
+    for (uint32_t i = 0; i < j->seeds.n; i++) { /* it may be an awaited seed */
+        struct seed *seed = &j->seeds.list[i];
+
+        if (first_start_awaits(j->core, seed))
+            seed->at_us = kith_time_min(seed->at_us, t->now_us + JOINER_AWAITED);
+    }
 }
 
 /* Once an hour, until one answers. */
@@ -405,13 +430,21 @@ static void say_alone(struct joiner *j, struct turn *t)
         effect_log(t->out, LOG_WARN_,
                    "cannot join yet: this host is its only seed; name another one by --seed, or by "
                    "`kith join ADDR`");
+    if (j->core->first_start.silent.len > 0)
+        effect_log(
+            t->out, LOG_WARN_,
+            "this host started empty and waits for its seeds (%s): until all of them answer, "
+            "it runs no jobs and grants no locks. If the cluster is new and they will not "
+            "come, run `kith voters reset`",
+            buf_cstr(&j->core->first_start.silent));
     buf_deinit(&names);
     j->alone_us = t->now_us + KITH_HOUR;
 }
 
 static void try_seed(struct joiner *j, struct turn *t, struct seed *s)
 {
-    bool wanted = !j->core->member || seeds_wants(&j->seeds, s, j->core->members, t->now_us);
+    bool wanted = !j->core->member || seeds_wants(&j->seeds, s, j->core->members, t->now_us) ||
+                  first_start_awaits(j->core, s) || first_start_doubts_set(j->core);
     if (wanted)
         say_hello(j, t, s);
     seeds_asked(s, t->now_us, wanted, j->core->member, t->rng);

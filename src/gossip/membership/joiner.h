@@ -3,8 +3,9 @@
 /*
  * How a peer gets into its cluster, and finds it again.
  *
- * The first with a founder's token, or with the ring's keys in its data folder, is in by itself: a cluster
- * of one. Others say hello to all their seeds, with the certificate that they made from their token, until
+ * A host with a founder's token, or with the ring's keys in its data directory, needs no admission; what it may
+ * decide is in first_start.h.
+ * Others say hello to all their seeds, with the certificate that they made from their token, until
  * one answers with the ring's secret half and the members. What was learnt is on disk before it is used.
  * Those who are in go on asking seeds at which no live member answers (seeds.h).
  * One that is given a token with later keys than it has stored asks to be let in again, and keeps all else (rekey.h).
@@ -14,8 +15,9 @@
 #include "gossip/membership/rekey.h"
 #include "gossip/membership/self.h"
 
-#define JOINER_SEEK  16              /* members that are seeds for one that began again */
-#define JOINER_ALONE (10 * KITH_SEC) /* no seed answers for so long: the log says so */
+#define JOINER_SEEK    16              /* members that are seeds for one that began again */
+#define JOINER_ALONE   (10 * KITH_SEC) /* no seed answers for so long: the log says so */
+#define JOINER_AWAITED (20 * KITH_MS)  /* after a member arrived, a founder asks its seeds again */
 
 struct joiner;
 
@@ -32,7 +34,9 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
 bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in);
 
 /* An own frame came back: a seed is this very peer. */
-void joiner_met(struct joiner *j, const struct turn *t, const struct envelope *own);
+void joiner_met(struct joiner *j, struct turn *t, const struct envelope *own);
+/* This member has changed; NULL: the voter set has. */
+void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member);
 
 /* Tries this address from now on. As seeds_try(). */
 int joiner_try(struct joiner *j, struct turn *t, struct bytes addr);

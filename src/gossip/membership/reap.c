@@ -41,7 +41,7 @@ void reap_time(struct reaper *r, struct core *core, struct turn *t)
         return;
     const struct member *m = members_first(core->members);
     for (; m; m = members_next(core->members, m)) {
-        if (is_over(r, m, t->wall_us))
+        if (is_over(r, m, t->wall_us) && !votes_lack_majority_with(t->state, core->members, &m->id))
             forget(core, t, m);
     }
 }

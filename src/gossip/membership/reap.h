@@ -9,6 +9,9 @@
  * The live member with the lowest id does it for all, by its own horizon. It counts from when its own process saw them
  * go: after its restart it waits again. One that comes back all the same is a member again, above the row that forgot
  * it.
+ *
+ * A voter is not forgotten while no majority is alive: it would drop its data on its return, and could not restore the
+ * majority.
  */
 #include "gossip/common/core.h"
 

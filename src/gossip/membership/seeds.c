@@ -130,7 +130,7 @@ static bool lists(const struct member *m, struct bytes uri)
 
 void seeds_answered(struct seed *seed, kith_time now_us, const struct ulid *who)
 {
-    seed->who = *who;
+    seed->who = seed->answered = *who;
     seed->named_us = now_us + SEEDS_NAMED;
 }
 

@@ -32,8 +32,9 @@
 struct seed {
     char *uri;
     kith_time at_us, every_us;
-    struct ulid who;    /* answered there when last looked at; zero */
-    kith_time named_us; /* it did so to a name, which is not doubted before then */
+    struct ulid who;      /* answered there when last looked at; zero */
+    struct ulid answered; /* the last host that answered this one's hello there; zero: none */
+    kith_time named_us;   /* it did so to a name, which is not doubted before then */
 };
 
 struct seeds { /* a zeroed one is valid and empty */

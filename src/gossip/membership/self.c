@@ -112,6 +112,7 @@ static void announce_anew(struct self *s, struct turn *t)
 void self_enter(struct self *s, struct turn *t)
 {
     s->row.left = false;
+    s->row.store = s->core->store;
     write_row(s, t);
     announce_anew(s, t);
     if (s->core->settles_us > t->now_us) /* whoever let it in is told, and tells */
@@ -127,6 +128,14 @@ static void tell_a_few(struct self *s, struct turn *t)
         if (m)
             self_tell(s, t, member_uri(m, ADDR_ROLE_BULK));
     }
+}
+
+void self_resign(struct self *s, struct turn *t)
+{
+    if (!s->core->member || s->core->leaving || s->row.resigns)
+        return;
+    s->row.resigns = true;
+    write_row(s, t);
 }
 
 void self_leave(struct self *s, struct turn *t, kith_time back_us)

@@ -30,6 +30,8 @@ void self_free(struct self *s);
 void self_start(struct self *s, struct turn *t, const struct event_start *start);
 /* The cluster is known: writes the member row. */
 void self_enter(struct self *s, struct turn *t);
+/* Sets `resigns` in the member row, until the daemon exits. */
+void self_resign(struct self *s, struct turn *t);
 /* Writes it once more, with `left`, or that it is expected back within back_us, if that is not 0. Tells a few members
  * directly as well as all that listen. */
 void self_leave(struct self *s, struct turn *t, kith_time back_us);

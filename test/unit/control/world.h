@@ -49,6 +49,8 @@ struct node {
     uint64_t incarnation, boots;
     bool up;
     uint32_t older;      /* levels that its program lacks, as its member row says (members.h) */
+    bool resigns;        /* as its member row says */
+    uint64_t store;      /* likewise */
     bool dark;           /* its host has no power: nothing answers there */
     const char *lacks;   /* whose program is not installed there */
     const char *breaks;  /* whose program ends with status 7 there soon after its start */
@@ -144,7 +146,8 @@ void world_heal(struct world *w, unsigned a, unsigned b);
 void world_revive(struct world *w, unsigned node);               /* refutes a verdict */
 void world_dead(struct world *w, unsigned about, unsigned by);   /* a verdict */
 void world_forget(struct world *w, unsigned about, unsigned by); /* as `kith forget` */
-void world_leave(struct world *w, unsigned node);
+void world_leave(struct world *w, unsigned node);                /* as `kith leave` */
+void world_shut_down(struct world *w, unsigned node); /* as SIGINT: it leaves, and keeps its vote */
 
 /* Requests, as a person at this node's socket. */
 void world_request(struct world *w, unsigned node, enum wire_kind kind, struct bytes payload);

@@ -35,6 +35,8 @@ static void write_member(struct node *n, bool left, kith_time back_us)
         .boot = {.b = {(uint8_t)n->incarnation, 1}},
         .started_ms = (int64_t)n->boots,
         .left = left,
+        .resigns = n->resigns,
+        .store = n->store,
         .ended_ms = back_us > 0 ? n->world->now_us / KITH_MS : 0,
         .back_ms = (uint32_t)(back_us / KITH_MS),
         .capacity = n->capacity,
@@ -120,7 +122,7 @@ static void boot(struct node *n)
         .cluster = world_cluster, .self = n->id, .incarnation = ++n->incarnation};
 
     n->up = true;
-    n->dark = false;
+    n->dark = n->resigns = false;
     n->boots++;
     n->state = state_new(&config);
     n->members = members_new();
@@ -329,6 +331,17 @@ void world_split(struct world *w, unsigned first)
 }
 
 void world_leave(struct world *w, unsigned node)
+{
+    struct node *n = &w->nodes[node];
+    struct turn t = world_begin(n);
+
+    n->resigns = true;
+    write_member(n, /* left= */ false, /* back_us= */ 0);
+    world_finish(n, &t);
+    world_shut_down(w, node);
+}
+
+void world_shut_down(struct world *w, unsigned node)
 {
     struct node *n = &w->nodes[node];
     struct turn t = world_begin(n);

@@ -319,6 +319,8 @@ bool acceptor_ask(struct key_store *store, struct context *c, struct turn *t,
     switch (ask->phase) {
     case KEYS_PHASE_READ:
         read(h, t, ask, ret, mem);
+        if (!ret->refused)
+            renewals_check_ending(store, c, t, ask, ret, mem);
         if (ask->level && !ret->refused)
             tell_digests(t, ret, mem);
         break;
@@ -354,6 +356,19 @@ void acceptor_receive(struct key_store *store, struct context *c, struct turn *t
     }
     buf_deinit(&out);
     arena_deinit(&mem);
+}
+
+bool acceptor_holds_set(const struct acceptor *h)
+{
+    struct arena mem = {0};
+    struct record record;
+    struct wire_error err;
+    bool holds = !h->shown && h->records_n == 1 &&
+                 record_decode(&record, h->records[0], &mem, &err) == 0 &&
+                 record.table == TABLE_ID_VOTERS;
+
+    arena_deinit(&mem);
+    return holds;
 }
 
 void acceptor_row(struct key_store *store, struct turn *t)

@@ -54,6 +54,8 @@ bool acceptor_ask(struct key_store *store, struct context *c, struct turn *t,
 /* Another peer's proposer asks: message keys_ask. */
 void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in);
+/* It holds a proposed voter set, and does not know yet whether that was decided. */
+bool acceptor_holds_set(const struct acceptor *h);
 /* A row of tables key or lock has changed. */
 void acceptor_row(struct key_store *store, struct turn *t);
 

@@ -207,7 +207,8 @@ static bool decide(struct key_store *store, struct context *c, struct turn *t)
     if (!k->changes)
         return proposer_decide(store, c, t);
     k->records = arena_array(&k->mem, 1, sizeof(*k->records));
-    k->records_n = voting_draft(store, c, t, k->count, proposer_needed(k), &k->mem, &k->records[0]);
+    k->records_n = voting_draft(store, c, t, k->count, k->all ? k->all : proposer_needed(k),
+                                &k->mem, &k->records[0]);
     return k->records_n > 0;
 }
 
@@ -319,6 +320,7 @@ static void take_read(struct proposer *k, struct turn *t, const struct keys_told
         k->blind = k->blind || (r != STATE_DONE && r != STATE_OLD);
     }
     k->too_many = k->too_many || told->too_many;
+    proposer_hear_kept(k, told);
     if (k->changes)
         voting_hear(k->count, told);
 }
@@ -406,9 +408,10 @@ static void refuse(struct key_store *store, struct context *c, struct turn *t)
 {
     struct proposer *k = &store->keeper;
     struct arena mem = {0};
+    bool waits = voters_stage(&c->catalog) != FIRST_START_OVER; /* usually for milliseconds */
     uint32_t kept = 0;
 
-    if (k->queue_n && !quorum_lives(quorum_of(&c->catalog))) {
+    if (k->queue_n && !waits && !quorum_lives(quorum_of(&c->catalog))) {
         k->refusals += k->queue_n;
         fail_all(t, k->queue, &k->queue_n, FAIL_CODE_NO_MAJORITY,
                  quorum_say(&mem, &c->catalog, "no majority: ", "; nothing was changed"));
@@ -424,7 +427,8 @@ static void refuse(struct key_store *store, struct context *c, struct turn *t)
             k->queue[kept++] = k->queue[i];
         else
             fail_all(t, &k->queue[i], &one, FAIL_CODE_NO_MAJORITY,
-                     "it could not be decided in time: nothing was changed");
+                     waits ? quorum_say(&mem, &c->catalog, "no majority: ", "; nothing was changed")
+                           : "it could not be decided in time: nothing was changed");
     }
     k->queue_n = kept;
     arena_deinit(&mem);
@@ -464,6 +468,10 @@ static bool begin_next(struct key_store *store, struct context *c, struct turn *
 
     if (k->phase != PROPOSER_IDLE || (!changes && !k->queue_n))
         return false;
+    if (!changes && voters_stage(&c->catalog) != FIRST_START_OVER) {
+        *at_us = kith_time_min(*at_us, k->queue[0].until_us);
+        return false;
+    }
     if (t->now_us < k->again_us) {
         *at_us = kith_time_min(*at_us, k->again_us);
         return false;

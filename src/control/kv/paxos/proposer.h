@@ -19,8 +19,8 @@
  * whichever keys are asked about.
  *
  * A side of a cut cluster that has no majority refuses, and has written nothing. How many votes there are says the
- * proposer or anybody who answers, whoever knows most. Two things do not hold: plain writes do not go through here, so
- * one can follow a decision that it did not know; and whoever is forgotten or has left is not counted any more.
+ * proposer or anybody who answers, whoever knows most. Plain writes do not go through here, so one can follow a
+ * decision that it did not know.
  *
  * Requests that come while a decision is under way are decided together after it, at most PROPOSER_BATCH_OPS
  * operations, so that many clients cost no more rounds than one.

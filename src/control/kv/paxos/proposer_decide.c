@@ -15,6 +15,9 @@ struct proposer_work {
     struct keyops ops;
     struct bytes *
         keys; /* of the records to be held, for whoever asked by another peer; NULL: not read yet */
+    struct ulid ending[PROPOSER_BATCH_OPS]; /* sessions whose locks are to be released, */
+    bool kept[PROPOSER_BATCH_OPS];          /* and whether a voter objects (renewals.h) */
+    uint32_t ending_n;
 };
 
 /* ---- which ---- */
@@ -51,6 +54,52 @@ static void ask_for(struct keys_ask *ask, struct bytes *keys, struct bytes *tree
         else
             add_once(keys, &ask->keys_n, request->ops[i].key);
     }
+}
+
+#define ENDING_RECORDS 2u /* of one session: control_keys.c */
+
+/* The release of a lock is always a request of its own. */
+static bool is_release(const struct change_keys *request)
+{
+    return request->ops_n == 1 && request->ops[0].kind == KEY_OP_KIND_END_LOCK;
+}
+
+static void ask_ending(struct proposer *k, struct keys_ask *ask)
+{
+    struct proposer_work *work = k->work;
+    struct bytes *records = NULL;
+
+    for (uint32_t i = 0; i < k->batch_n; i++) {
+        const struct change_keys *request = &work->requests[i];
+
+        if (!is_release(request) || !request->strict)
+            continue;
+        if (!records)
+            records = arena_array(&k->mem, (size_t)ENDING_RECORDS * k->batch_n, sizeof(*records));
+        work->ending[work->ending_n++] = request->ops[0].session;
+        for (uint32_t j = 0; j < request->records_n && j < ENDING_RECORDS; j++)
+            records[ask->records_n++] = request->records[j];
+    }
+    ask->records = records;
+    ask->ending = work->ending;
+    ask->ending_n = work->ending_n;
+}
+
+void proposer_hear_kept(struct proposer *k, const struct keys_told *told)
+{
+    for (uint32_t i = 0; k->work && i < k->work->ending_n; i++) {
+        for (uint32_t j = 0; j < told->kept_n; j++)
+            k->work->kept[i] = k->work->kept[i] || ulid_equal(&k->work->ending[i], &told->kept[j]);
+    }
+}
+
+static bool is_kept(const struct proposer_work *work, const struct change_keys *request)
+{
+    for (uint32_t i = 0; is_release(request) && i < work->ending_n; i++) {
+        if (work->kept[i] && ulid_equal(&work->ending[i], &request->ops[0].session))
+            return true;
+    }
+    return false;
 }
 
 struct load { /* what is decided together */
@@ -115,6 +164,7 @@ void proposer_batch(struct proposer *k, const struct state *state, struct keys_a
     memmove(k->queue, k->queue + k->batch_n, k->queue_n * sizeof(*k->queue));
     ask->keys = keys;
     ask->trees = trees;
+    ask_ending(k, ask);
 }
 
 /* ---- answers ---- */
@@ -259,6 +309,8 @@ static enum fate decide_one(struct key_store *store, struct turn *t, uint32_t in
 
     if (keyops_touches(&work->ops, request->ops, request->ops_n))
         return FATE_LATER;
+    if (is_kept(work, request))
+        return FATE_ANSWERED; /* no client waits, and the release is proposed again later */
     if (k->too_many) {
         proposer_fail_one(t, k->batch[index].route, k->batch[index].correlation,
                           k->batch[index].forwarded, FAIL_CODE_BAD_REQUEST,

@@ -28,5 +28,7 @@ bool proposer_adopt(struct proposer *k, struct turn *t);
 /* Answers one request that was not done. */
 void proposer_fail_one(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
                        enum fail_code code, const char *text);
+/* Notes which locks a voter does not want released yet. */
+void proposer_hear_kept(struct proposer *k, const struct keys_told *told);
 
 #endif

@@ -8,14 +8,21 @@
 
 /* ---- the first set ---- */
 
-/* Of all that have decided until now; n 0: it cannot begin yet. */
+struct voter voting_voter(const struct member *m)
+{
+    return (struct voter){.node = m->id, .anew = m->row->anew, .store = m->row->store};
+}
+
+/* All members that have decided until now; n 0: it cannot begin yet. A founder that still waits knows that only hosts
+ * on their own have decided anything, so it may leave members out. */
 static void begin_set(const struct context *c, struct voters *ret)
 {
+    bool founds = voters_stage(&c->catalog) == FIRST_START_MAY_FOUND;
     uint32_t alive = 0;
 
     ret->n = 0;
-    for (const struct member *m = members_first(c->catalog.members); m;
-         m = members_next(c->catalog.members, m)) {
+    for (const struct member *m = members_first(c->catalog.members);
+         m && !(founds && ret->n == VOTERS_MAX); m = members_next(c->catalog.members, m)) {
         bool lives = m->state == MEMBER_STATE_ALIVE;
 
         if (!m->row || !voters_have(&c->catalog, &m->id))
@@ -24,7 +31,7 @@ static void begin_set(const struct context *c, struct voters *ret)
             ret->n = 0;
             return;
         }
-        ret->list[ret->n++] = (struct voter){.node = m->id, .anew = m->row->anew};
+        ret->list[ret->n++] = voting_voter(m);
         alive += lives;
     }
     if (alive < 2)
@@ -74,13 +81,14 @@ static struct away count_away(const struct context *c, const struct turn *t,
 static const struct member *find_new(const struct context *c, const struct turn *t,
                                      const struct voters *set, kith_time away_us, kith_time *at_us)
 {
-    bool at_once = quorum_of(&c->catalog).alive >= (set->n + 1) / 2 + 1;
+    /* A set of one can never afford a new voter, and would never grow. */
+    bool at_once = set->n == 1 || quorum_of(&c->catalog).alive >= (set->n + 1) / 2 + 1;
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
         kith_time left_us = m->changed_wall_us + away_us - t->wall_us;
 
-        if (m->state != MEMBER_STATE_ALIVE || m->forgotten || !m->row ||
+        if (m->state != MEMBER_STATE_ALIVE || m->forgotten || !m->row || m->row->resigns ||
             m->row->feature < FEATURE_VOTERS || voters_find(set, &m->id) < set->n)
             continue;
         if (at_once || left_us <= 0)
@@ -90,36 +98,60 @@ static const struct member *find_new(const struct context *c, const struct turn 
     return NULL;
 }
 
-/* Those whose votes count. */
-static void copy_set(const struct context *c, struct voters *ret)
+static bool resigns(const struct context *c, const struct ulid *node)
 {
-    const struct voters *now = &c->catalog.voters;
+    const struct member *m = members_get(c->catalog.members, node);
 
-    ret->n = 0;
-    for (uint32_t i = 0; i < now->n; i++) {
-        if (voters_have(&c->catalog, &now->list[i].node))
-            ret->list[ret->n++] = now->list[i];
-    }
+    return m && m->row && m->row->resigns;
 }
 
+/* A voter that will never vote again, else one that resigns; set->n: there is none. */
+static uint32_t find_gone(const struct context *c, const struct voters *set)
+{
+    uint32_t resigning = set->n;
+
+    for (uint32_t i = 0; i < set->n; i++) {
+        if (!voters_have(&c->catalog, &set->list[i].node))
+            return i;
+        if (resigns(c, &set->list[i].node))
+            resigning = i;
+    }
+    return resigning;
+}
+
+/* The present set with one voter more or less; n 0: it stays. */
 static void change_set(const struct context *c, const struct turn *t, kith_time away_us,
                        struct voters *ret, kith_time *at_us)
 {
-    copy_set(c, ret);
-    if (ret->n < c->catalog.voters.n) /* the same votes as before, and one step by itself */
+    ret->n = c->catalog.voters.n;
+    memcpy(ret->list, c->catalog.voters.list, ret->n * sizeof(*ret->list));
+    uint32_t gone = find_gone(c, ret);
+
+    if (gone < ret->n && ret->n > 1) {
+        ret->list[gone] = ret->list[--ret->n];
         return;
+    }
     struct away away = count_away(c, t, ret, away_us);
     const struct member *m = find_new(c, t, ret, away_us, &away.at_us);
     bool full = ret->n == VOTERS_MAX;
 
     if (m && !full) {
-        ret->list[ret->n++] = (struct voter){.node = m->id, .anew = m->row->anew};
+        ret->list[ret->n++] = voting_voter(m);
     } else if (away.n > 0 && (away.n > 1 || ret->n % 2 == 0 || (m && full))) {
         ret->list[away.longest] = ret->list[--ret->n];
     } else {
         ret->n = 0;
         *at_us = away.at_us;
     }
+}
+
+/* The keeper may be a host that waits for the first set, so any host that has keys and may decide proposes it. */
+static bool proposes(const struct context *c, const struct turn *t)
+{
+    if (ulid_is_zero(&t->post->cluster) || voters_stage(&c->catalog) == FIRST_START_WAITS)
+        return false;
+    return control_keys_is_keeper(c) ||
+           (!c->catalog.voters.stamp && t->ring && !key32_is_zero(&t->ring->secret));
 }
 
 bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, kith_time *at_us)
@@ -132,7 +164,7 @@ bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, k
         v->looked = true;
         v->at_us = KITH_NEVER;
         v->next = (struct voters){.stamp = c->catalog.voters.stamp};
-        if (ulid_is_zero(&t->post->cluster) || !control_keys_is_keeper(c))
+        if (!proposes(c, t))
             return false;
         if (c->catalog.voters.stamp)
             change_set(c, t, v->away_us ? v->away_us : VOTING_AWAY, &v->next, &v->at_us);
@@ -140,7 +172,35 @@ bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, k
             begin_set(c, &v->next);
     }
     *at_us = kith_time_min(*at_us, v->at_us);
-    return v->next.n > 0 && v->at_us == KITH_NEVER && quorum_lives(quorum_of(&c->catalog));
+    if (v->next.n == 0 || v->at_us != KITH_NEVER)
+        return false;
+    struct quorum q = quorum_of(&c->catalog);
+
+    return q.alive > q.known / 2;
+}
+
+void voting_follow_stage(struct key_store *store, struct context *c)
+{
+    enum first_start_stage stage = voters_stage(&c->catalog);
+
+    if (stage == store->voting.stage)
+        return;
+    store->voting.stage = stage;
+    store->voting.looked = false;
+    c->dirty = true;
+}
+
+kith_time voting_resign(struct key_store *store, const struct context *c, const struct turn *t)
+{
+    const struct voters *set = &c->catalog.voters;
+    kith_time until_us = c->leaving_us + VOTING_RESIGN;
+    bool listed = set->n > 1 && voters_find(set, &c->self) < set->n;
+
+    /* If this host proposed its own removal, the others learn of the decision only from its last round. */
+    store->voting.resigning = c->leaving && t->now_us < until_us && resigns(c, &c->self) &&
+                              (listed || store->keeper.phase != PROPOSER_IDLE) &&
+                              quorum_lives(quorum_of(&c->catalog));
+    return store->voting.resigning ? until_us : KITH_NEVER;
 }
 
 /* ---- whether everything that was decided is at a majority ---- */

@@ -1,17 +1,18 @@
 #ifndef KITH_CONTROL_VOTING_H
 #define KITH_CONTROL_VOTING_H
 /*
- * How the voter set (catalog/voters.h) changes. The peer that decides about keys
+ * The voter rule: the voter set (catalog/voters.h) changes only by a decision of a majority of itself, one voter at a
+ * time. Leaving, rebooting, being forgotten and losing data change neither the set nor the size of its majority. The
+ * only exception is the operator's override (voters_reset.h). test/sim/test_voter_model checks the rule.
  *
- *     takes in    every live host that has no vote, up to VOTERS_MAX: at once, if the others would still be a majority
- *                 should it go again, else when it has lived for VOTING_AWAY. So hosts that come and are gone soon
- *                 never cost the others their majority
- *     takes out   whoever left or was forgotten; and whoever was away for VOTING_AWAY, when one host more can be lost
- *                 then: two of an odd set, or one of an even one. So one dead of three, or of two, stays: without it
- *                 the others could afford no more than with it, and it can still help when it is back
+ * The keeper proposes, in this order, to
  *
- * Nothing changes without a majority: of two hosts the one that is left cannot tell a dead host from a cut, and
- * decides nothing until the other is back or somebody forgets it.
+ *     remove   a voter that was forgotten or lost its data, since it can never vote again
+ *     remove   a voter that resigns (`kith leave`), unless it is the last one. A shutdown is not a resignation
+ *     add      a live host that has no vote, up to VOTERS_MAX. Immediately, if the others would still be a majority
+ *              without it or the set has one voter; else after it has been alive for VOTING_AWAY
+ *     remove   a voter that has been away for VOTING_AWAY, if the cluster can then lose one more host: two of an odd
+ *              set, or one of an even set. So one dead voter of three, or of two, stays and helps when it returns
  *
  * A set is decided as everything else is (proposer.h), by a majority of the one before, and names one host more or
  * less. Why no two majorities ever decide against each other:
@@ -34,11 +35,10 @@
  * (Ongaro on raft-dev, 2015). For 4: Rystsov, "CASPaxos" (2018), where values are written again before a set of
  * another size is used.
  *
- * The first set is of all members that are known, the dead too, who decided until then: when there are two or more,
- * all that live know of sets (FEATURE_VOTERS), answer, and know as many members. A host with an earlier version that
- * comes back later asks without a set, and is refused; its answers do not count. A newcomer gets the set with the
- * members, when it is let in (gossip/membership/hello.c), and one that begins again keeps it. Only without keys
- * (--insecure) can two parts of a cluster begin before they hear of each other; then the later set stays.
+ * The first set is of all known members, including the dead. It needs two or more hosts. All that are alive must know
+ * of sets (FEATURE_VOTERS), answer, know as many members and have the same rows. A host that started empty proposes it
+ * only as gossip/membership/first_start.h allows. A host of 0.1 that returns later asks without a set and is refused.
+ * Only without keys (--insecure) can two parts of a cluster begin separately; then the later set stays.
  */
 #include "control/catalog/voters.h"
 #include "state/state.h"
@@ -46,9 +46,10 @@
 
 /* Away for so long, as seen by the peer that decides: longer than a large server takes to start anew or a host to be
  * upgraded, and shorter than the time in which one host after the other is usually replaced. */
-#define VOTING_AWAY  (15 * KITH_MIN)
-#define VOTING_AGAIN (500 * KITH_MS) /* when a change could not be decided */
-#define VOTING_TIME  (1 * KITH_SEC)  /* for each round of it: requests wait meanwhile */
+#define VOTING_AWAY   (15 * KITH_MIN)
+#define VOTING_AGAIN  (500 * KITH_MS) /* when a change could not be decided */
+#define VOTING_TIME   (1 * KITH_SEC)  /* for each round of it: requests wait meanwhile */
+#define VOTING_RESIGN (10 * KITH_SEC) /* `kith leave` waits at most this long to be removed */
 
 struct context;
 struct key_store;
@@ -61,10 +62,19 @@ struct voting {         /* a zeroed one is valid */
     struct voters next; /* what is wanted after the set of this stamp; n 0: nothing */
     uint64_t level_of;  /* stamp of the set that `level` is about */
     bool level[STATE_DIGESTS];
+    enum first_start_stage stage; /* when it was last checked */
+    bool resigning;               /* the daemon must not exit yet */
 };
 
 /* Whether this peer is to ask for a change now; *at_us is lowered to when to come again. */
 bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, kith_time *at_us);
+
+/* Notices that the first start has advanced, which no row reports. */
+void voting_follow_stage(struct key_store *store, struct context *c);
+/* Updates `resigning`. Returns when to call it again. */
+kith_time voting_resign(struct key_store *store, const struct context *c, const struct turn *t);
+/* The entry for a member that has a row. */
+struct voter voting_voter(const struct member *m);
 
 /* Answers to read, this peer's own first; `mem` is the proposer's. */
 struct voting_count {

@@ -266,6 +266,47 @@ static void test_a_suspended_host_knows_at_once(void **state)
     world_free(w);
 }
 
+static void apply_redis(struct world *w, unsigned node)
+{
+    struct service_spec spec = world_spec("redis", 1, NULL);
+
+    spec.partition = PARTITION_QUORUM;
+    world_apply(w, node, &spec, 1);
+    assert_true(world_done(w));
+}
+
+static void test_a_recreated_service_waits_for_its_predecessor(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_redis(PARTITION_QUORUM, &host);
+    unsigned other = (host + 1) % 3;
+
+    world_isolate(w, host);
+    world_change(w, other, COMMAND_KIND_RM, "redis", 0, false);
+    world_until(w, !world_service(w, other, "redis"), 8 * KITH_SEC);
+    apply_redis(w, other);
+    assert_int_equal(world_running_on(w, host, "redis"), 1);
+    pass_alone(w, 40 * KITH_SEC);
+    assert_int_equal(world_healthy(w, other, "redis"), 1);
+    world_free(w);
+}
+
+static void test_but_not_for_one_that_has_stopped(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_redis(PARTITION_QUORUM, &host);
+
+    for (unsigned k = 0; k < 3; k++) {
+        world_change(w, k, COMMAND_KIND_RM, "redis", 0, false);
+        world_until(w, !world_service(w, k, "redis"), 5 * KITH_SEC);
+        apply_redis(w, k);
+        world_until(w, world_healthy(w, k, "redis") == 1, 3 * KITH_SEC);
+    }
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +318,8 @@ int main(void)
         cmocka_unit_test(test_the_policy_changes_with_a_restart),
         cmocka_unit_test(test_a_slot_waits_for_its_owner),
         cmocka_unit_test(test_a_suspended_host_knows_at_once),
+        cmocka_unit_test(test_a_recreated_service_waits_for_its_predecessor),
+        cmocka_unit_test(test_but_not_for_one_that_has_stopped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -473,6 +473,67 @@ static void a_transaction_is_done_or_not(void **state)
     world_free(w);
 }
 
+/* Its failure detector has not noticed anything yet, as after a restart or a pause. */
+static void a_renewal_needs_the_voters(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct ulid a = open_session(w, 0, &(struct session_row){.ttl_ms = 20000, .unwatched = true});
+
+    assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
+    w->nodes[0].cut_from[1] = w->nodes[1].cut_from[0] = true;
+    assert_true(renew(w, 0, &a));
+    w->nodes[0].cut_from[2] = w->nodes[2].cut_from[0] = true;
+    assert_false(renew(w, 0, &a));
+    assert_true(world_refused(w, "too few voters confirmed"));
+    world_free(w);
+}
+
+/* A host that did not receive the renewals lets the session expire. */
+static void a_lock_outlasts_a_mistaken_expiry(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct session_row row = {.ttl_ms = 8000, .unwatched = true};
+    struct ulid a = open_session(w, 0, &row);
+    struct node *n = &w->nodes[1];
+
+    assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
+    world_pass(w, 6 * KITH_SEC);
+    assert_true(renew(w, 0, &a));
+    struct turn t = world_begin(n);
+
+    row.moves = 1;
+    row.ended = row.expired = true;
+    assert_int_equal(sessions_write(&n->control->store, &n->control->context, &t, &a, &row), 0);
+    world_finish(n, &t);
+    world_pass(w, 7900 * KITH_MS);
+    assert_false(renew(w, 0, &a));
+    assert_false(is_free(w, 0) || is_free(w, 1) || is_free(w, 2));
+    world_until(w, is_free(w, 2) && !any_rows(w), 3 * KITH_SEC);
+    world_free(w);
+}
+
+static void a_delete_wins_over_an_earlier_write_that_it_did_not_see(void **state)
+{
+    (void)state;
+    struct key_op set = {
+        .kind = KEY_OP_KIND_SET, .key = bytes_str("leader"), .value = bytes_str("1")};
+    struct key_op erase = {.kind = KEY_OP_KIND_DELETE, .key = bytes_str("leader")};
+    struct world *w = world_new(2);
+
+    for (int round = 0; round < 2; round++) { /* first the host has nothing, then a tombstone */
+        w->nodes[0].cut_from[1] = w->nodes[1].cut_from[0] = true;
+        assert_true(change(w, 0, &set, 1).done);
+        world_pass(w, KITH_SEC);
+        assert_true(change(w, 1, &erase, 1).done);
+        world_heal(w, 0, 1);
+        world_pass(w, KITH_SEC);
+        assert_false(has_key(w, 0) || has_key(w, 1));
+    }
+    world_free(w);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -492,6 +553,9 @@ int main(void)
         cmocka_unit_test(one_that_was_taken_over_stays_there),
         cmocka_unit_test(the_smaller_part_renews_nothing),
         cmocka_unit_test(a_transaction_is_done_or_not),
+        cmocka_unit_test(a_renewal_needs_the_voters),
+        cmocka_unit_test(a_lock_outlasts_a_mistaken_expiry),
+        cmocka_unit_test(a_delete_wins_over_an_earlier_write_that_it_did_not_see),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -483,6 +483,53 @@ static void test_a_run_without_tries_left_stays_on_record(void **state)
     world_free(w);
 }
 
+static void test_with_quorum_runs_never_overlap(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = every(2000);
+
+    spec.partition = PARTITION_QUORUM;
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_running(w, "redis") == 1, 5 * KITH_SEC);
+    unsigned host = world_host_of(w, "redis");
+
+    world_pass(w, KITH_MIN); /* its lease is renewed */
+    assert_int_equal(starts(w), 1);
+    world_isolate(w, host);
+    for (int i = 0; i < 900; i++) {
+        world_pass(w, 100 * KITH_MS);
+        assert_in_range(world_running(w, "redis"), 0, 1);
+    }
+    assert_int_equal(starts(w), 2);
+    assert_int_equal(world_running_on(w, host, "redis"), 0);
+    world_free(w);
+}
+
+/* Each host places the runs on itself. When the partition heals one placement wins, and often another host's claim. */
+static void test_a_run_is_started_when_claim_and_placement_cross(void **state)
+{
+    (void)state;
+    for (kith_time gap_us = 0; gap_us < 300 * KITH_MS; gap_us += 13 * KITH_MS) {
+        struct world *w = world_new(3);
+        struct service_spec spec = job((struct job_spec){.kind = JOB_KIND_ONCE});
+
+        world_trait(w, "redis", TRAIT_FINISHES);
+        world_apply(w, 0, &spec, 1);
+        world_pass(w, LATENCY);
+        world_isolate(w, 0);
+        world_cut(w, 1, 2);
+        world_pass(w, 40 * KITH_SEC + gap_us);
+        assert_int_equal(starts(w), 0);
+        w->nodes[0].cut_from[1] = w->nodes[1].cut_from[0] = false;
+        world_heal(w, 1, 2);
+        heal(w);
+        world_pass(w, 2 * KITH_MIN);
+        assert_int_equal(starts(w), 1);
+        world_free(w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -504,6 +551,8 @@ int main(void)
         cmocka_unit_test(test_by_the_clocks_of_a_country),
         cmocka_unit_test(test_once_for_each_version),
         cmocka_unit_test(test_what_a_job_cannot_have),
+        cmocka_unit_test(test_with_quorum_runs_never_overlap),
+        cmocka_unit_test(test_a_run_is_started_when_claim_and_placement_cross),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -60,7 +60,7 @@ static void porch_init(struct porch *p, enum principal_kind kind)
     static struct ulid_source ulids;
     struct key32 issuer = seed_of(1), visitor = seed_of(2);
 
-    *p = (struct porch){.core = {.member = true, .self = {{1}}}};
+    *p = (struct porch){.core = {.member = true, .self = {{1}}, .members = members_new()}};
     p->post = (struct post){.cluster = {{7}}, .self = {{1}}, .boot = {{1}}};
     p->context.core = &p->core;
     p->context.rotated = &never;
@@ -84,6 +84,7 @@ static void porch_init(struct porch *p, enum principal_kind kind)
 
 static void porch_deinit(struct porch *p)
 {
+    members_free(p->core.members);
     state_free(p->turn.state);
     journal_free(p->turn.journal);
     effects_deinit(&p->out);

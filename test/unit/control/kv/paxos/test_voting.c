@@ -45,6 +45,12 @@ static bool decides(struct world *w, unsigned node, const char *key)
     return w->reply_kind == WIRE_KEYS_CHANGED;
 }
 
+static bool reset(struct world *w, unsigned node, bool force)
+{
+    return world_question(w, node, WIRE_RESET_VOTERS, &(struct reset_voters){.force = force}) !=
+           NULL;
+}
+
 static void cut(struct world *w, unsigned a, unsigned b, bool on)
 {
     w->nodes[a].cut_from[b] = w->nodes[b].cut_from[a] = on;
@@ -152,8 +158,17 @@ static void one_that_is_left_of_two_decides_nothing(void **state)
     assert_false(decides(w, 1, "a"));
     assert_true(world_refused(w, "no majority: 1 of 2 voters are there: b; away: a"));
     world_forget(w, 0, 1);
-    assert_true(decides(w, 1, "a")); /* a person knows better */
-    world_until(w, all_have(w, 1), 1 * KITH_SEC);
+    assert_false(decides(w, 1, "a"));
+    assert_false(reset(w, 1, /* force= */ false));
+    assert_true(world_refused(w, "make b the only voters") && world_refused(w, "second majority"));
+    assert_false(decides(w, 1, "a"));
+    assert_true(reset(w, 1, /* force= */ true));
+    assert_true(decides(w, 1, "a") && all_have(w, 1));
+    assert_int_equal(world_events(w, 1, "voters-reset", "now b"), 1);
+    assert_false(reset(w, 1, /* force= */ true));
+    assert_true(world_refused(w, "no reset is needed"));
+    world_join(w);
+    world_until(w, all_have(w, 2), 1 * KITH_SEC); /* a set of one grows immediately */
     world_free(w);
 }
 
@@ -309,6 +324,106 @@ static void a_set_waits_until_a_majority_has_what_was_decided(void **state)
     world_free(w);
 }
 
+/* ---- only a majority changes the set ---- */
+
+static void hosts_that_shut_down_keep_their_votes(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    world_until(w, all_have(w, 3), 1 * KITH_SEC);
+    uint64_t stamp = set_at(w, 2)->stamp;
+
+    world_shut_down(w, 0);
+    world_shut_down(w, 1);
+    world_pass(w, 2 * VOTING_AWAY);
+    assert_false(decides(w, 2, "a"));
+    cut(w, 0, 2, true);
+    cut(w, 1, 2, true);
+    world_restart(w, 0);
+    world_restart(w, 1);
+    world_dead(w, 2, 0);
+    world_pass(w, KITH_SEC);
+    assert_true(decides(w, 0, "a"));
+    assert_true(all_have(w, 3) && set_at(w, 0)->stamp == stamp);
+    world_free(w);
+}
+
+static void a_minority_gains_nothing_by_forgetting(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    world_until(w, all_have(w, 3), 1 * KITH_SEC);
+    world_isolate(w, 0);
+    world_forget(w, 1, 0);
+    world_forget(w, 2, 0);
+    world_pass(w, KITH_SEC);
+    assert_false(decides(w, 0, "a"));
+    assert_true(decides(w, 1, "a"));
+    world_free(w);
+}
+
+static void forgotten_voters_are_removed_one_at_a_time(void **state)
+{
+    (void)state;
+    struct world *w = world_new(5);
+
+    world_until(w, all_have(w, 5), 1 * KITH_SEC);
+    uint64_t number = set_at(w, 4)->number;
+
+    world_kill(w, 0);
+    world_kill(w, 1);
+    world_forget(w, 0, 4);
+    world_forget(w, 1, 4);
+    world_until(w, all_have(w, 3), 3 * KITH_SEC);
+    assert_int_equal(set_at(w, 4)->number, number + 2);
+    world_free(w);
+}
+
+/* It has its id, and neither its promises nor its rows. */
+static void a_host_with_a_new_registry_is_another_voter(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    w->nodes[0].store = 1;
+    world_revive(w, 0);
+    world_join(w);
+    world_join(w);
+    world_until(w, all_have(w, 3), 2 * KITH_SEC);
+    world_kill(w, 1);
+    w->nodes[0].store = 2;
+    world_restart(w, 0);
+    world_pass(w, KITH_SEC);
+    assert_false(decides(w, 2, "a"));
+    world_restart(w, 1);
+    world_until(w, all_have(w, 3) && has_vote(w, 2, 0), 3 * KITH_SEC);
+    world_free(w);
+}
+
+static void the_override_works_without_any_voter(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    world_until(w, all_have(w, 3), 1 * KITH_SEC);
+    for (unsigned n = 0; n < 3; n++)
+        world_kill(w, n);
+    world_join(w);
+    world_join(w);
+    world_pass(w, KITH_SEC);
+    for (unsigned n = 0; n < 3; n++)
+        world_forget(w, n, 3);
+    world_pass(w, KITH_SEC);
+    assert_false(decides(w, 3, "a"));
+    assert_true(world_refused(w, "0 of 3 voters") && world_refused(w, "kith voters reset"));
+    assert_true(reset(w, 3, /* force= */ true));
+    world_until(w, all_have(w, 2), KITH_SEC);
+    assert_true(decides(w, 4, "a"));
+    world_free(w);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -324,6 +439,11 @@ int main(void)
         cmocka_unit_test(a_voter_of_an_earlier_version_is_not_asked_to_decide),
         cmocka_unit_test(there_is_no_set_while_an_earlier_version_lives),
         cmocka_unit_test(a_set_waits_until_a_majority_has_what_was_decided),
+        cmocka_unit_test(hosts_that_shut_down_keep_their_votes),
+        cmocka_unit_test(a_minority_gains_nothing_by_forgetting),
+        cmocka_unit_test(forgotten_voters_are_removed_one_at_a_time),
+        cmocka_unit_test(a_host_with_a_new_registry_is_another_voter),
+        cmocka_unit_test(the_override_works_without_any_voter),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
