@@ -3,6 +3,7 @@
 #include "base/plant.h"
 #include "control/catalog/realm_rows.h"
 #include "control/control_internal.h"
+#include "state/drained.h"
 #include "state/hash.h"
 #include "state/journal.h"
 #include "state/merge.h"
@@ -197,7 +198,8 @@ static struct bytes clipped(const struct buf *text)
     return wire_text_clip(buf_bytes(text), CHANGED_TEXT_MAX);
 }
 
-/* The command, its history so far, and all there is of the services that it changes: what others are to confirm. */
+/* What others are to confirm: all that the command wrote. A command that is repeated, or changes nothing, writes
+ * little, so the rows that it is about are included as they are. */
 static void gather_rows(const struct draft *r, struct confirm_rows *rows)
 {
     const struct turn *t = r->turn;
@@ -224,7 +226,12 @@ static void gather_rows(const struct draft *r, struct confirm_rows *rows)
         }
         confirm_row(rows, t, TABLE_ID_COUNT, id);
         confirm_row(rows, t, TABLE_ID_SERVICE, id);
+        if (r->kind == COMMAND_KIND_MOVE)
+            confirm_prefix(rows, t, TABLE_ID_PLACEMENT, id);
     }
+    if (r->kind == COMMAND_KIND_DRAIN || r->kind == COMMAND_KIND_UNDRAIN)
+        confirm_prefix(rows, t, TABLE_ID_CLUSTER, bytes_str(DRAINED_PREFIX));
+    confirm_unpushed(rows, t);
 }
 
 bool draft_elsewhere(struct draft *r, struct bytes service)
@@ -343,6 +350,9 @@ static bool answer_known(struct draft *r)
         return true;
     }
     (void)draft_verdict(state, &r->id, &r->mem, &verdict);
+    r->services_n = 0;
+    for (uint32_t k = 0; k < former.services_n; k++)
+        draft_service(r, &former.services[k]);
     if (verdict.state == COMMAND_STATE_REJECTED)
         answer_failed(r, verdict.why, (struct bytes){0}, stored);
     else

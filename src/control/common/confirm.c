@@ -5,6 +5,7 @@
 #include "control/common/confirm.h"
 
 #include "base/mem.h"
+#include "base/tree.h"
 #include "control/catalog/service_status.h"
 #include "control/common/context.h"
 #include "state/owners.h"
@@ -21,7 +22,7 @@ struct confirmer { /* a member and what it has said */
     kith_time asked_us; /* KITH_NEVER: not yet */
 };
 
-struct tombstone_gc {
+struct confirmation {
     uint64_t number; /* of its first part; the others follow */
     struct ack ack;
     struct envelope envelope;
@@ -37,7 +38,7 @@ struct tombstone_gc {
     kith_time until_us;
 };
 
-static void confirm_free(struct tombstone_gc *w)
+static void confirm_free(struct confirmation *w)
 {
     for (uint32_t k = 0; k < w->parts_n; k++)
         buf_deinit(&w->parts[k]);
@@ -81,17 +82,47 @@ void confirm_row(struct confirm_rows *r, const struct turn *t, enum table_id tab
         add_record(r, row->record);
 }
 
+void confirm_prefix(struct confirm_rows *r, const struct turn *t, enum table_id table,
+                    struct bytes prefix)
+{
+    for (const struct row *row = state_first_held(t->state, table, prefix); row;
+         row = state_next_held(t->state, row, prefix))
+        add_record(r, row->record);
+}
+
+struct gathered {
+    struct bytes record;
+    TREE_ENTRY(gathered) by_record;
+};
+
+static int compare_gathered(const struct gathered *a, const struct gathered *b)
+{
+    return bytes_compare(a->record, b->record);
+}
+
+TREE_DEFINE(gathered_tree, gathered, by_record, compare_gathered)
+
 void confirm_unpushed(struct confirm_rows *r, const struct turn *t)
 {
     const struct bytes *records;
     size_t n = state_unpushed(t->state, &records);
+    struct gathered *all = arena_array(&r->mem, r->records_n, sizeof(*all));
+    struct gathered_tree have = {0};
 
-    for (size_t i = 0; i < n; i++)
-        add_record(r, records[i]);
+    for (uint32_t i = 0; i < r->records_n; i++) {
+        all[i].record = r->records[i];
+        TREE_INSERT(gathered_tree, &have, &all[i]);
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct gathered wanted = {.record = records[i]};
+
+        if (!TREE_FIND(gathered_tree, &have, &wanted))
+            add_record(r, records[i]);
+    }
 }
 
 /* Packs them into payloads. False: they are too many. */
-static bool make_parts(struct tombstone_gc *w, const struct confirm_rows *rows)
+static bool make_parts(struct confirmation *w, const struct confirm_rows *rows)
 {
     for (uint32_t at = 0; at < rows->records_n;) {
         struct confirm_ask part = {.durable = w->ack.kind != ACK_KIND_CONVERGED,
@@ -109,14 +140,14 @@ static bool make_parts(struct tombstone_gc *w, const struct confirm_rows *rows)
 
 /* ---- who is to confirm ---- */
 
-static bool has_all(const struct tombstone_gc *w, const struct confirmer *m)
+static bool has_all(const struct confirmation *w, const struct confirmer *m)
 {
     uint64_t all = w->parts_n == CONFIRM_PARTS ? UINT64_MAX : (UINT64_C(1) << w->parts_n) - 1;
 
     return m->parts == all;
 }
 
-static struct confirmer *find_member(struct tombstone_gc *w, const struct ulid *node)
+static struct confirmer *find_member(struct confirmation *w, const struct ulid *node)
 {
     for (uint32_t k = 0; k < w->members_n; k++) {
         if (ulid_equal(&w->members[k].node, node))
@@ -125,7 +156,7 @@ static struct confirmer *find_member(struct tombstone_gc *w, const struct ulid *
     return NULL;
 }
 
-static struct confirmer *need_member(struct tombstone_gc *w, const struct ulid *node)
+static struct confirmer *need_member(struct confirmation *w, const struct ulid *node)
 {
     struct confirmer *m = find_member(w, node);
 
@@ -144,7 +175,7 @@ struct tally {
     uint32_t have, wanted;
 };
 
-static struct tally count(const struct context *c, struct tombstone_gc *w)
+static struct tally count(const struct context *c, struct confirmation *w)
 {
     struct tally t = {.have = 1};
     uint32_t live = 1, known = 1;
@@ -167,7 +198,7 @@ static struct tally count(const struct context *c, struct tombstone_gc *w)
 }
 
 /* Whether everybody who lives has it; for all and converged a count is not enough, since some may have died since. */
-static bool all_live_have(const struct context *c, struct tombstone_gc *w)
+static bool all_live_have(const struct context *c, struct confirmation *w)
 {
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
@@ -181,18 +212,30 @@ static bool all_live_have(const struct context *c, struct tombstone_gc *w)
     return true;
 }
 
-static bool is_enough(const struct context *c, struct tombstone_gc *w)
+/* Hosts that left do not count as members, but their votes do: they may be back behind a partition. */
+static bool most_voters_have(const struct context *c, struct confirmation *w)
+{
+    uint32_t have = voters_have(&c->catalog, &c->self);
+
+    for (uint32_t k = 0; k < w->members_n; k++)
+        have += has_all(w, &w->members[k]) && voters_have(&c->catalog, &w->members[k].node);
+    struct quorum q = quorum_of(&c->catalog);
+
+    return !q.waits && have > q.known / 2;
+}
+
+static bool is_enough(const struct context *c, struct confirmation *w)
 {
     struct tally t = count(c, w);
 
     if (w->ack.kind == ACK_KIND_ALL || w->ack.kind == ACK_KIND_CONVERGED)
         return all_live_have(c, w);
-    return t.have >= t.wanted;
+    return t.have >= t.wanted && (w->ack.kind != ACK_KIND_MAJORITY || most_voters_have(c, w));
 }
 
 /* ---- asking ---- */
 
-static void ask(struct turn *t, struct tombstone_gc *w, struct confirmer *m, struct bytes uri)
+static void ask(struct turn *t, struct confirmation *w, struct confirmer *m, struct bytes uri)
 {
     uint64_t before = effects_wait(t->out, w->token);
 
@@ -206,7 +249,7 @@ static void ask(struct turn *t, struct tombstone_gc *w, struct confirmer *m, str
 }
 
 /* Asks members that live and have not answered lately, as many as the window takes. */
-static void ask_all(struct context *c, struct turn *t, struct tombstone_gc *w)
+static void ask_all(struct context *c, struct turn *t, struct confirmation *w)
 {
     uint32_t under_way = 0;
 
@@ -233,7 +276,7 @@ static void ask_all(struct context *c, struct turn *t, struct tombstone_gc *w)
 
 /* ---- ends ---- */
 
-static struct incoming asker(const struct tombstone_gc *w)
+static struct incoming asker(const struct confirmation *w)
 {
     return (struct incoming){.who = w->who, .envelope = &w->envelope, .route = w->route};
 }
@@ -245,7 +288,7 @@ static void drop(struct confirms *c, uint32_t index)
 }
 
 /* Returns how many there are. */
-static uint32_t say_missing(const struct context *c, struct tombstone_gc *w, struct buf *out)
+static uint32_t say_missing(const struct context *c, struct confirmation *w, struct buf *out)
 {
     uint32_t missing = 0;
 
@@ -270,7 +313,7 @@ static uint32_t say_missing(const struct context *c, struct tombstone_gc *w, str
 
 /* `all` does not wait for hosts that count as dead, but one that is only cut off goes on without the change: where the
  * answer is a sentence, it names them. */
-static void name_the_absent(const struct context *c, struct tombstone_gc *w)
+static void name_the_absent(const struct context *c, struct confirmation *w)
 {
     struct buf missing = {0};
     struct arena mem = {0};
@@ -292,7 +335,7 @@ static void name_the_absent(const struct context *c, struct tombstone_gc *w)
     arena_deinit(&mem);
 }
 
-static void succeed(const struct context *c, struct turn *t, struct tombstone_gc *w)
+static void succeed(const struct context *c, struct turn *t, struct confirmation *w)
 {
     struct incoming in = asker(w);
 
@@ -301,19 +344,25 @@ static void succeed(const struct context *c, struct turn *t, struct tombstone_gc
     turn_reply(t, &in, w->kind, buf_bytes(&w->payload), w->token);
 }
 
-static void give_up(const struct context *c, struct turn *t, struct tombstone_gc *w)
+static void give_up(const struct context *c, struct turn *t, struct confirmation *w)
 {
     struct tally now = count(c, w);
     struct incoming in = asker(w);
     struct buf missing = {0};
+    struct arena mem = {0};
 
     say_missing(c, w, &missing);
-    turn_fail(
-        t, &in, FAIL_CODE_UNCONFIRMED,
-        "done here, but only %u of %u have %s in time; missing: %s. It reaches them as they come back",
-        now.have, now.wanted, w->ack.kind == ACK_KIND_CONVERGED ? "taken it in" : "it on disk",
-        buf_cstr(&missing));
+    if (w->ack.kind == ACK_KIND_MAJORITY && now.have >= now.wanted)
+        turn_fail(t, &in, FAIL_CODE_UNCONFIRMED, "%s",
+                  quorum_say(&mem, &c->catalog, "done here, but not on most voters' disks: ", ""));
+    else
+        turn_fail(
+            t, &in, FAIL_CODE_UNCONFIRMED,
+            "done here, but only %u of %u have %s in time; missing: %s. It reaches them as they come back",
+            now.have, now.wanted, w->ack.kind == ACK_KIND_CONVERGED ? "taken it in" : "it on disk",
+            buf_cstr(&missing));
     buf_deinit(&missing);
+    arena_deinit(&mem);
 }
 
 kith_time confirm_settle(struct context *c, struct turn *t)
@@ -322,7 +371,7 @@ kith_time confirm_settle(struct context *c, struct turn *t)
     kith_time at_us = KITH_NEVER;
 
     for (uint32_t k = all->count; k-- > 0;) {
-        struct tombstone_gc *w = all->items[k];
+        struct confirmation *w = all->items[k];
 
         if (is_enough(c, w)) {
             succeed(c, t, w);
@@ -349,10 +398,10 @@ static kith_time time_of(const struct incoming *in)
     return (kith_time)(ms - ms / 10) * KITH_MS;
 }
 
-static struct tombstone_gc *begin(const struct turn *t, const struct incoming *in,
+static struct confirmation *begin(const struct turn *t, const struct incoming *in,
                                   const struct ack *ack, enum wire_kind kind, struct bytes payload)
 {
-    struct tombstone_gc *w = mem_alloc(sizeof(*w));
+    struct confirmation *w = mem_alloc(sizeof(*w));
 
     w->ack = *ack;
     w->envelope.correlation = in->envelope->correlation;
@@ -380,7 +429,7 @@ void confirm_answer(struct context *c, struct turn *t, const struct incoming *in
                   "done here, but too many commands wait to be confirmed by others");
         return;
     }
-    struct tombstone_gc *w = begin(t, in, ack, kind, payload);
+    struct confirmation *w = begin(t, in, ack, kind, payload);
 
     if (!make_parts(w, rows)) {
         turn_fail(t, in, FAIL_CODE_UNCONFIRMED,
@@ -396,7 +445,7 @@ void confirm_answer(struct context *c, struct turn *t, const struct incoming *in
 
 void confirm_tell(struct context *c, struct turn *t, const struct confirm_rows *rows)
 {
-    struct tombstone_gc *w = mem_alloc(sizeof(*w));
+    struct confirmation *w = mem_alloc(sizeof(*w));
 
     w->ack.kind = ACK_KIND_CONVERGED;
     w->token = state_unstored(t->state);
@@ -435,7 +484,7 @@ void confirm_received(struct context *c, struct turn *t, const struct incoming *
 
     (void)t;
     for (uint32_t k = 0; k < c->confirms.count; k++) {
-        struct tombstone_gc *w = c->confirms.items[k];
+        struct confirmation *w = c->confirms.items[k];
 
         if (number < w->number || number >= w->number + w->parts_n)
             continue;

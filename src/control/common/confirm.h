@@ -10,8 +10,8 @@
  *
  *     here        on this peer's disk
  *     N           on N peers' disks, this one among them
- *     majority    on those of more than half of all members that are known, the dead among them, so that one side of a
- *                 cut cannot say so for both
+ *     majority    on those of more than half of all members that are known, including the dead, and of more than half
+ *                 of the voters. So only one side of a partition can confirm it
  *     all         on those of all members that live
  *     converged   held by all members that live
  *
@@ -31,10 +31,10 @@
 #define CONFIRM_TIME   (4 * KITH_SEC) /* when the client names none */
 
 struct context;
-struct tombstone_gc;
+struct confirmation;
 
 struct confirms { /* a zeroed one is valid and empty */
-    struct tombstone_gc *items[CONFIRMS_MAX];
+    struct confirmation *items[CONFIRMS_MAX];
     uint32_t count;
     uint64_t last;
 };
@@ -53,7 +53,10 @@ void confirm_rows_deinit(struct confirm_rows *r);
 void confirm_row(struct confirm_rows *r, const struct turn *t, enum table_id table,
                  struct bytes key);
 
-/* All that was written here and not told to others yet: of a command that another part carried out just now. */
+/* All rows whose keys begin so, tombstones too. Not for tables whose rows are signed. */
+void confirm_prefix(struct confirm_rows *r, const struct turn *t, enum table_id table,
+                    struct bytes prefix);
+/* Every row that was written here and has not been sent or gathered yet: all effects of the present command. */
 void confirm_unpushed(struct confirm_rows *r, const struct turn *t);
 
 /* Answers the request with this, as soon as `ack` is true of the rows; or with `failed`. */

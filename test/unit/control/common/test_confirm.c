@@ -170,6 +170,44 @@ static void only_peers_may_ask_peers(void **state)
     world_free(w);
 }
 
+/* The usual broadcast of its rows is lost, so the others have only what they confirmed. */
+static void every_effect_of_a_command_is_confirmed(void **state)
+{
+    (void)state;
+    static const enum command_kind kinds[] = {COMMAND_KIND_DRAIN, COMMAND_KIND_UNDRAIN};
+    struct world *w = three_with_api();
+
+    for (size_t k = 0; k < 2; k++) {
+        struct change request = {
+            .kind = kinds[k], .node = bytes_str("b"), .ack.kind = ACK_KIND_ALL};
+        struct buf payload = {0};
+
+        cut_quietly(w, 2, true);
+        change_encode(&payload, &request);
+        world_request(w, 0, WIRE_CHANGE, buf_bytes(&payload));
+        buf_deinit(&payload);
+        world_pass(w, 100 * KITH_MS);
+        cut_quietly(w, 2, false);
+        world_until(w, w->reply_kind != 0, 2 * CONFIRM_RETRY);
+        assert_true(world_done(w));
+        assert_int_equal(drains_has(&w->nodes[2].control->context.drains, &w->nodes[1].id), k == 0);
+    }
+    world_free(w);
+}
+
+static void hosts_that_shut_down_count_for_a_majority(void **state)
+{
+    (void)state;
+    struct world *w = three_with_api();
+
+    world_shut_down(w, 1);
+    world_shut_down(w, 2);
+    scale(w, 2, ACK_KIND_MAJORITY, 0);
+    world_until(w, w->reply_kind != 0, 2 * CONFIRM_TIME);
+    assert_true(world_refused(w, "1 of 3 voters"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +218,8 @@ int main(void)
         cmocka_unit_test(a_member_that_dies_is_not_waited_for),
         cmocka_unit_test(a_command_that_is_known_is_confirmed_again),
         cmocka_unit_test(only_peers_may_ask_peers),
+        cmocka_unit_test(every_effect_of_a_command_is_confirmed),
+        cmocka_unit_test(hosts_that_shut_down_count_for_a_majority),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
