@@ -92,6 +92,8 @@ static int ask_change(struct kith *k, struct change request)
     status = wait_for_command(k, &request.id, deadline_us);
     if (status == KITH_DONE)
         kith_tell("it is so");
+    else if (request.kind == COMMAND_KIND_DRAIN)
+        wait_name_instances(k, request.node);
     return status;
 }
 

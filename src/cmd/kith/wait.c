@@ -157,3 +157,20 @@ int wait_for_command(struct kith *k, const struct ulid *id, kith_time deadline_u
     buf_deinit(&why);
     return status;
 }
+
+void wait_name_instances(struct kith *k, struct bytes host)
+{
+    struct ask a = ask_once(k, WIRE_GET_INSTANCES, &(struct get_instances){0}, STEP_MS);
+    const struct instances *all = a.answer;
+
+    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_INSTANCES)
+        return;
+    for (uint32_t n = 0; n < all->instances_n; n++) {
+        const struct instance_info *i = &all->instances[n];
+
+        if (i->pid &&
+            (bytes_equal(i->node_name, host) || bytes_equal_str(host, ulid_text(&i->node).s)))
+            kith_tell(BYTES_FMT " still runs on " BYTES_FMT ", as %s", BYTES_ARG(i->service),
+                      BYTES_ARG(i->node_name), ulid_text(&i->id).s);
+    }
+}

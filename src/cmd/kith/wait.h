@@ -23,5 +23,7 @@ int wait_for_services(struct kith *k, const struct wait *w, kith_time deadline_u
 
 /* The same for one command, whatever it changes: until the peer that took it says that it is in effect. */
 int wait_for_command(struct kith *k, const struct ulid *id, kith_time deadline_us);
+/* Prints what still runs on a host, given by name or id. */
+void wait_name_instances(struct kith *k, struct bytes host);
 
 #endif

@@ -47,7 +47,36 @@ static bool in_effect(const struct context *c, const struct ulid *id)
     return progress_settled(&c->catalog, s, &p);
 }
 
-static bool is_done(const struct context *c, const struct watched *w)
+/* A run of a job does not move, and the command's row names only so many services. So all instances are checked. */
+static bool is_emptied(const struct context *c, const struct state *state, const struct watched *w)
+{
+    struct arena mem = {0};
+    struct command_row command;
+    const struct member *host = NULL;
+    struct service *s;
+    struct instance *i;
+
+    if (!command_read(state, &w->id, &command, &mem))
+        command.args_n = 0;
+    for (uint32_t k = 0; k < command.args_n; k++) {
+        if (bytes_equal_str(command.args[k].key, "node"))
+            host = members_find(c->catalog.members, command.args[k].value);
+    }
+    arena_deinit(&mem);
+    if (!host || !drains_has(&c->drains, &host->id))
+        return true;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        INSTANCES_FOREACH (i, service_instances(s)) {
+            if (!service_every_host(s) && ulid_equal(instance_node(i), &host->id) &&
+                instance_runs(&c->catalog, i))
+                return false;
+        }
+    }
+    return true;
+}
+
+static bool is_done(const struct context *c, const struct state *state, const struct watched *w)
 {
     struct service *s;
 
@@ -57,6 +86,8 @@ static bool is_done(const struct context *c, const struct watched *w)
              !moving_is_over(c, &w->services[k])))
             return false;
     }
+    if (w->kind == COMMAND_KIND_DRAIN)
+        return is_emptied(c, state, w);
     if (w->kind != COMMAND_KIND_STOP_ALL)
         return true;
     SERVICES_FOREACH(s, &c->catalog)
@@ -114,7 +145,7 @@ static enum command_state outcome(const struct context *c, const struct state *s
         return COMMAND_STATE_FAILED;
     }
     *ret_why = bytes_str("in effect, as seen here");
-    if (!is_done(c, w))
+    if (!is_done(c, state, w))
         return COMMAND_STATE_RUNNING;
     if (!was_taken_back(c, state, w))
         return COMMAND_STATE_DONE;

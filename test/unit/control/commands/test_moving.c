@@ -113,12 +113,39 @@ static void test_where_nobody_takes_it_one_is_left(void **state)
     world_free(w);
 }
 
+static void test_a_drain_lasts_until_the_run_of_a_job_is_over(void **state)
+{
+    (void)state;
+    struct world *w = world_new(HOSTS);
+    struct service_spec spec = world_spec("app", 0, NULL);
+    struct ulid id = {.b = {1, 2, 3}};
+    struct bytes why;
+
+    spec.check = (struct check_spec){0};
+    spec.on_exit = ON_EXIT_NEVER;
+    spec.job.kind = JOB_KIND_ONCE;
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_running(w, "app") == 1, 5 * KITH_SEC);
+    struct node *host = &w->nodes[world_host_of(w, "app")], *asked = &w->nodes[0];
+
+    ask(w, (struct change){.id = id, .kind = COMMAND_KIND_DRAIN}, host->index);
+    world_pass(w, 20 * KITH_SEC);
+    assert_int_equal(watch_outcome(&asked->control->context, asked->state, &id, &why),
+                     COMMAND_STATE_RUNNING);
+    shell_exit(host, host->processes, 0);
+    world_pass(w, KITH_SEC);
+    assert_int_equal(watch_outcome(&asked->control->context, asked->state, &id, &why),
+                     COMMAND_STATE_DONE);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_slot_goes_where_it_is_sent),
         cmocka_unit_test(test_any_moves_leave_one),
         cmocka_unit_test(test_where_nobody_takes_it_one_is_left),
+        cmocka_unit_test(test_a_drain_lasts_until_the_run_of_a_job_is_over),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
