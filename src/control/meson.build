@@ -157,6 +157,7 @@ kith_control_sources = files(
     'federation/standby/realm_requests.c',
     'federation/standby/realm_work.c',
     'federation/standby/realms.c',
+    'federation/standby/takeover_check.c',
     'flags/flag_reports.c',
     'flags/flag_requests.c',
     'flags/flag_trials.c',

@@ -632,6 +632,30 @@ static void only_the_roles_of_the_realm_are_copied(void **state)
     clusters_free(w);
 }
 
+static void a_takeover_stops_nothing_that_cannot_start_here(void **state)
+{
+    (void)state;
+    struct clusters *w = clusters_new(2, 1);
+
+    w->runs = true;
+    clusters_join(w, A, B, NULL, NULL);
+    clusters_run(w, 3 * KITH_SEC);
+    clusters_apply_fenced(w, A, "db");
+    clusters_apply_user(w, A, "shop-web", "db", "1");
+    stand_by(w, B, "a");
+    offer(w, A, "b", "shop-*");
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(take(w, B, /* lost= */ false), WIRE_FAILED);
+    clusters_run(w, 10 * KITH_SEC);
+    assert_int_equal(clusters_running(w, A, "shop-web"), 1);
+    clusters_apply_fenced(w, B, "db");
+    assert_int_equal(take(w, B, /* lost= */ false), WIRE_DONE);
+    clusters_run(w, 20 * KITH_SEC);
+    assert_int_equal(clusters_running(w, A, "shop-web"), 0);
+    assert_int_equal(clusters_running(w, B, "shop-web"), 1);
+    clusters_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -647,6 +671,7 @@ int main(void)
         cmocka_unit_test(little_is_lost),
         cmocka_unit_test(only_the_difference_travels),
         cmocka_unit_test(only_the_roles_of_the_realm_are_copied),
+        cmocka_unit_test(a_takeover_stops_nothing_that_cannot_start_here),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

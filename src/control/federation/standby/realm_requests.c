@@ -9,6 +9,7 @@
 #include "control/federation/bridge_state.h"
 #include "control/federation/standby/drills.h"
 #include "control/federation/standby/realms.h"
+#include "control/federation/standby/takeover_check.h"
 
 static void finish(struct context *c, struct turn *t, const struct incoming *in,
                    const struct realm *of, const char *text)
@@ -260,15 +261,19 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
 static void take_lost(struct context *c, struct turn *t, const struct incoming *in,
                       struct realm *of, struct arena *mem)
 {
+    const char *obstacle = takeover_obstacle(c, t, of, mem);
+
     realm_seize(&of->row, t);
     of->row.third = (struct bytes){0}; /* a person decides now */
     of->row.armed = false;
     int64_t age_ms = of->row.since_ms - of->row.as_of_ms;
 
     finish(c, t, in, of,
-           arena_printf(
-               mem, "it starts here; what " BYTES_FMT " wrote in its last %lld s may not be here",
-               BYTES_ARG(of->row.bridge), (long long)((age_ms + 999) / 1000)));
+           arena_printf(mem,
+                        "it starts here; what " BYTES_FMT
+                        " wrote in its last %lld s may not be here%s%s",
+                        BYTES_ARG(of->row.bridge), (long long)((age_ms + 999) / 1000),
+                        obstacle ? "; warning: " : "", obstacle ? obstacle : ""));
 }
 
 #define KEPT                                                                                        \
@@ -279,6 +284,7 @@ static void take(struct context *c, struct turn *t, const struct incoming *in, s
                  bool lost, struct arena *mem)
 {
     bool heard = bridge_state_any(t, c->catalog.members, of->row.bridge);
+    const char *obstacle = NULL;
 
     if (realm_is_here(&of->row) || (of->row.active && of->row.yields))
         turn_fail(t, in, FAIL_CODE_REJECTED, "this cluster is the active one: ask in " BYTES_FMT,
@@ -300,6 +306,9 @@ static void take(struct context *c, struct turn *t, const struct incoming *in, s
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   BYTES_FMT " does not answer: if it is gone, or is to be given up, say --lost",
                   BYTES_ARG(of->row.bridge));
+    else if (!of->row.active && (obstacle = takeover_obstacle(c, t, of, mem)) != NULL)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "nothing was stopped in " BYTES_FMT ": %s",
+                  BYTES_ARG(of->row.bridge), obstacle);
     else {
         of->row.wants = !of->row.active;
         of->row.why = (struct bytes){0};
