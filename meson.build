@@ -106,7 +106,7 @@ endif
 folders = [
     'base',                                                                   # layer 1
     'wire', 'graph', 'balance', 'metrics/store', 'calendar',                  # layer 2
-    'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', # layer 3
+    'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', 'network', # layer 3
     'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
     'os', 'store', 'spec', 'view', 'query',                                   # layer 5
     'peer', 'runtime', 'compose',                                             # layer 6

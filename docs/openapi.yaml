@@ -744,6 +744,33 @@ paths:
       security:
       - token: []
       - consul: []
+  /ports:
+    get:
+      operationId: ports
+      tags: [services]
+      summary: The published ports of all services.
+      parameters:
+      - {$ref: '#/components/parameters/limit'}
+      - {$ref: '#/components/parameters/cursor'}
+      - {$ref: '#/components/parameters/fields'}
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/PublishedPort'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
+        '304': {description: It still is.}
+        default: {$ref: '#/components/responses/Error'}
   /jobs:
     get:
       operationId: jobs
@@ -4131,6 +4158,19 @@ components:
         can_undo: {type: boolean}
       required: [id, table, about, lost, lost_by, lost_at, held, held_by, held_at, noticed, can_undo]
       additionalProperties: false
+    PublishedPort:
+      type: object
+      description: One entry of a service's `network.publish`.
+      properties:
+        service: {type: string}
+        stack: {type: string}
+        hosts: {type: string, enum: [all, local]}
+        address: {type: string}
+        port: {type: [string, 'null'], description: a port of the hosts or a range; null if none is free}
+        inside: {type: string, description: a port of the container or a range}
+        protocol: {type: string, enum: [tcp, udp]}
+        service_address: {type: string}
+        problem: {type: string, description: the hosts on which it does not answer and the cause}
     Job:
       type: object
       description: A job and one of its runs, all of which is null while there is none.

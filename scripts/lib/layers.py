@@ -11,6 +11,7 @@ LAYERS = {
     "base": 1,
     "wire": 2, "graph": 2, "balance": 2, "metrics/store": 2, "calendar": 2,
     "pki": 3, "auth": 3, "audit": 3, "state": 3, "metrics/forecast": 3, "bus/rules": 3, "flags": 3, "jsonschema": 3,
+    "network": 3,
     "gossip": 4, "control": 4, "mesh": 4, "bus/rpc": 4, "earn": 4,
     "os": 5, "store": 5, "spec": 5, "view": 5, "query": 5,
     "peer": 6, "runtime": 6, "compose": 6,
@@ -33,13 +34,13 @@ PART_OF = {
 # Directories within a directory, lowest first: an include goes only to an earlier one. Files next to them are above all.
 PARTS = {
     "gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
-    "control": ["catalog", "common", "audit", "secrets", "endpoints", "placement", "flags", "alerts", "host", "kv",
-                "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
+    "control": ["catalog", "common", "audit", "secrets", "endpoints", "placement", "network", "flags", "alerts", "host",
+                "kv", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.
 PURE = {"base", "wire", "bus/rules", "flags", "pki", "auth", "audit", "graph", "balance", "metrics/store", "calendar",
-        "mesh", "earn", "state", "gossip", "control", "peer"}
+        "mesh", "network", "earn", "state", "gossip", "control", "peer"}
 
 
 def directory_of(path):

@@ -318,6 +318,7 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_EVENTS:
     case WIRE_GET_CONFLICTS:
     case WIRE_GET_DATA:
+    case WIRE_GET_PORTS:
     case WIRE_GET_JOBS:
     case WIRE_GET_SESSIONS:
     case WIRE_GET_HISTORY:

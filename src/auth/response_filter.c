@@ -25,6 +25,7 @@ static const struct mesh meshes[] = {
     MESH(SERVICES, services, services, service_info, name, SEE, SERVICE),
     MESH(INSTANCES, instances, instances, instance_info, service, SEE, SERVICE),
     MESH(JOB_LIST, job_list, jobs, job_info, service, SEE, SERVICE),
+    MESH(PORT_LIST, port_list, ports, port_info, service, SEE, SERVICE),
     MESH(DATA_LIST, data_list, data, data_info, service, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, nodes, node_info, name, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, edges, edge_info, from, SEE, SERVICE),

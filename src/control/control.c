@@ -32,6 +32,7 @@ struct control *control_new(const struct members *members)
 
     catalog_init(&c->context.catalog, members, &c->place.lost, &c->endpoints.lookups.changes);
     c->context.mesh = mesh_addresses_new();
+    c->context.network = &c->network;
     c->context.audit = audit_new(members);
     c->context.deadline_us = c->context.keys_us = KITH_NEVER;
     return c;
@@ -70,6 +71,7 @@ void control_free(struct control *c)
     app_figures_deinit(&c->figures.apps);
     mesh_told_deinit(&c->mesh);
     mesh_trust_deinit(&c->mesh_trust);
+    network_deinit(&c->network);
     lookups_deinit(&c->endpoints.lookups);
     context_deinit(&c->context);
     mem_free(c);
@@ -183,6 +185,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     app_token_start(x, start);
     context_place(x, t);
     load_rows(c, t);
+    network_start(&c->network, x, t, start);
     registrar_move(&c->endpoints, x, t);
     lookups_begin(&c->endpoints, x, t, t->now_us);
     c->store.voting.away_us = start->vote_away_us;
@@ -221,6 +224,7 @@ static void tell_member(struct control *c, struct turn *t, const struct ulid *id
     forwarding_member(&c->store, &c->context, t, id);
     lookup_changes_member(&c->endpoints.lookups.changes, id);
     balance_member(&c->balance);
+    network_touch(&c->network, &c->context);
     c->context.dirty = true;
 }
 
@@ -319,6 +323,7 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
         take_alert(c, t, row);
     else if (is_ours(row->table))
         take(c, t, row);
+    network_row_changed(&c->network, &c->context, row);
 }
 
 void control_claimed(struct control *c, struct turn *t, const struct event_claimed *e)
@@ -369,6 +374,7 @@ void control_checked(struct control *c, struct turn *t, const struct event_check
         if (!ulid_is_zero(&news)) {
             c->place.at_us = t->now_us;
             registrations_member(&c->endpoints, &c->context, &news);
+            network_touch(&c->network, x);
         }
         return;
     }
@@ -425,6 +431,8 @@ static void look_at_disks(struct control *c, struct turn *t)
 
 void control_sample(struct control *c, struct turn *t)
 {
+    c->alerts.facts.network_out = c->network.problem.len > 0;
+    c->alerts.facts.ports_taken = c->network.status.taken_n;
     alerts_look(&c->alerts, &c->context, t);
     look_at_mesh(c, t);
     mesh_trials_look(&c->context, t, &c->mesh.status);

@@ -61,6 +61,8 @@ void control_backed_up(struct control *c, struct turn *t, const struct event_bac
 void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e);
 /* EVENT_MESH: what it says is struct mesh_status. */
 void control_mesh(struct control *c, struct turn *t, struct bytes status);
+/* EVENT_NETWORK, EVENT_LISTENERS. */
+void control_network(struct control *c, struct turn *t, const struct event *e);
 void control_lookup_failed(struct control *c, const struct turn *t);
 /* Decides, once all rows that changed in this step are told; writes more rows. src/peer calls
  * control_changed() and this in turn until nothing changes any more. True: there may be more changes.

@@ -19,6 +19,7 @@
 #include "control/host/local.h"
 #include "control/host/mesh_trust.h"
 #include "control/kv/key_store.h"
+#include "control/network/network.h"
 #include "control/placement/balance.h"
 #include "control/placement/place.h"
 #include "control/placement/regroup.h"
@@ -46,6 +47,7 @@ struct control {
     struct reads reads;
     struct figures figures;
     struct mesh_trust mesh_trust;
+    struct network network;
     struct sealing sealing;
     struct mesh_told mesh;
     struct check_asks check_asks; /* who waits for checks that were asked for */

@@ -95,6 +95,7 @@ kith_control_sources = files(
     'commands/vet.c',
     'commands/vet_affinity.c',
     'commands/vet_mesh.c',
+    'commands/vet_network.c',
     'commands/vet_secrets.c',
     'commands/watch.c',
     'common/confirm.c',
@@ -175,6 +176,7 @@ kith_control_sources = files(
     'host/adopt.c',
     'host/app_token.c',
     'host/arrival.c',
+    'host/attaching.c',
     'host/check_log.c',
     'host/checking.c',
     'host/disk_limit.c',
@@ -223,6 +225,11 @@ kith_control_sources = files(
     'kv/session_list.c',
     'kv/session_places.c',
     'kv/sessions.c',
+    'network/attachment.c',
+    'network/host_blocks.c',
+    'network/network.c',
+    'network/planning.c',
+    'network/service_addresses.c',
     'placement/avoid.c',
     'placement/balance.c',
     'placement/choice.c',
@@ -266,6 +273,7 @@ kith_control_sources = files(
     'requests/logs.c',
     'requests/mesh_report.c',
     'requests/outlook.c',
+    'requests/port_report.c',
     'requests/reads.c',
     'requests/registry.c',
     'requests/request.c',
@@ -285,7 +293,7 @@ kith_control_sources = files(
 )
 kith_control_deps = [
     kith_audit_dep, kith_auth_dep, kith_base_dep, kith_calendar_dep, kith_flags_dep, kith_graph_dep, kith_pki_dep,
-    kith_state_dep, kith_wire_dep,
+    kith_network_dep, kith_state_dep, kith_wire_dep,
 ]
 kith_control = static_library(
     'kith_control',

@@ -68,6 +68,16 @@ void control_mesh(struct control *c, struct turn *t, struct bytes status)
     control_hurry(c, t);
     if (mesh_addresses_hear(c->context.mesh, &c->mesh.status))
         c->context.dirty = true; /* somebody may wait for them */
+    network_touch(&c->network, &c->context);
+}
+
+void control_network(struct control *c, struct turn *t, const struct event *e)
+{
+    if (e->kind == EVENT_LISTENERS) {
+        network_listeners(&c->network, &c->context, t, &e->listeners);
+        return;
+    }
+    network_applied(&c->network, &c->context, &e->network);
 }
 
 void control_abroad(struct control *c, struct turn *t, const struct event_frame *e)

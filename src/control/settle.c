@@ -52,6 +52,7 @@ static bool decide(struct control *c, struct turn *t)
         due(x, balance_settle(&c->place, &c->balance, x, t));
         due(x, regroup_settle(&c->place, &c->regroup, x, t));
         due(x, bus_holders_settle(&c->door.bus, x, t));
+        due(x, network_settle(&c->network, &c->place.lost, &c->endpoints, x, t));
         if (all || late || x->dirty)
             host_settle(&c->place, &c->locals, x, t, all || x->dirty);
         if (x->mesh_asked)

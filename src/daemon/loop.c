@@ -14,6 +14,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "peer/peer.h"
+#include "runtime/resolv_conf.h"
 #include <malloc.h>
 #include <signal.h>
 #include <sys/signalfd.h>
@@ -27,9 +28,10 @@ struct loop {
     struct host_sampler sampler;
     kith_time sampled_us;
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
-        mesh_item, archivist_item;
+        mesh_item, network_item, archivist_item;
     struct gossip_figures gossip;
-    zactor_t *streams, *alerts, *mesh, *archivist; /* NULL: there was nothing for it yet */
+    zactor_t *streams, *alerts, *mesh, *network,
+        *archivist; /* NULL: there was nothing for it yet */
     struct ulid self, boot;
     kith_time due_us;   /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
     kith_time beat_us;  /* when readers of lookups are told next that all is well */
@@ -102,6 +104,13 @@ static void give_archivist(struct loop *l, const struct effect *e)
     give(l->archivist, &l->archivist_item, e);
 }
 
+static void give_network(struct loop *l, const struct effect *e)
+{
+    if (l->network == NULL)
+        l->network = wait_for(l, &l->network_item, network_actor_new(l->parts->network));
+    give(l->network, &l->network_item, e);
+}
+
 static void start_mesh(struct loop *l)
 {
     if (l->mesh == NULL)
@@ -145,22 +154,33 @@ static void store(struct loop *l, const struct effect *e)
     give(l->parts->writer, &l->writer, e);
 }
 
+static void give_keys(struct loop *l, const struct effect *e)
+{
+    if (l->parts->keys != NULL)
+        mail_send(l->parts->keys, job_new(e));
+}
+
+static void finish(struct loop *l, bool again)
+{
+    l->ended = true;
+    l->exit_code = again ? LOOP_AGAIN : l->exit_code;
+}
+
 static void execute(struct loop *l, const struct effect *e, kith_time now_us)
 {
-    struct transport *t = l->transport;
     switch (e->kind) {
     case EFFECT_SEND:
     case EFFECT_REPLY:
     case EFFECT_PUBLISH:
     case EFFECT_SUBSCRIBE:
     case EFFECT_GATEWAY:
-        transport_carry(t, e, now_us);
+        transport_carry(l->transport, e, now_us);
         break;
     case EFFECT_RING:
         ring(l, e);
         break;
     case EFFECT_ADMIT:
-        transport_admit(t, &e->admit, now_us);
+        transport_admit(l->transport, &e->admit, now_us);
         break;
     case EFFECT_STORE:
         store(l, e);
@@ -202,9 +222,11 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_MESH_RELAY:
         tell_lookup(l, e);
         break;
+    case EFFECT_NETWORK:
+        give_network(l, e);
+        break;
     case EFFECT_KEYS:
-        if (l->parts->keys != NULL)
-            mail_send(l->parts->keys, job_new(e));
+        give_keys(l, e);
         break;
     case EFFECT_STREAM:
     case EFFECT_MOVE_DATA:
@@ -220,8 +242,7 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
         unsent_write(l->parts->data, e->export_text);
         break;
     case EFFECT_EXIT:
-        l->ended = true;
-        l->exit_code = e->again ? LOOP_AGAIN : l->exit_code;
+        finish(l, e->again);
         break;
     }
 }
@@ -391,12 +412,22 @@ static void give_back(struct loop *l)
     l->rows = 0;
 }
 
+/* What changes on the host without a notification. */
+static void watch_host(struct loop *l)
+{
+    struct event event = {.kind = EVENT_LISTENERS};
+    (void)resolv_conf_follow(l->parts->data, /* create= */ false);
+    if (l->parts->listeners != NULL && listener_watch_poll(l->parts->listeners, &event.listeners))
+        step(l, &event);
+}
+
 /* When the thread is awake anyway, or LOOP_SAMPLE_LATE later. */
 static void tell_sample(struct loop *l)
 {
     if (clock_now_us() < l->sampled_us + LOOP_SAMPLE_US)
         return;
     give_back(l);
+    watch_host(l);
     struct event event = {.kind = EVENT_SAMPLE, .sample = shell_host_sample(&l->sampler)};
     step(l, &event);
     l->sampled_us = event.now_us;
@@ -428,6 +459,7 @@ static void turn(struct loop *l)
     take_reports(l, l->parts->recorder, &l->recorder);
     take_reports(l, l->alerts, &l->alerts_item);
     take_reports(l, l->mesh, &l->mesh_item);
+    take_reports(l, l->network, &l->network_item);
     take_reports(l, l->archivist, &l->archivist_item);
     if (pollset_ready(&l->signal) != 0)
         take_signals(l);
@@ -463,6 +495,7 @@ static void wait_for_none(struct loop *l)
     pollset_remove(&l->recorder);
     pollset_remove(&l->alerts_item);
     pollset_remove(&l->mesh_item);
+    pollset_remove(&l->network_item);
     pollset_remove(&l->archivist_item);
 }
 
@@ -489,8 +522,11 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     mail_stop(&l.streams);
     mail_stop(&l.alerts);
     mail_stop(&l.archivist);
-    if (!l.stays && l.exit_code != LOOP_AGAIN)
+    if (!l.stays && l.exit_code != LOOP_AGAIN) {
         mesh_actor_leave(l.mesh);
+        network_actor_leave(l.network);
+    }
+    mail_stop(&l.network);
     mail_stop(&l.mesh);
     transport_flush(l.transport, LOOP_FLUSH_US);
     peer_free(l.peer);

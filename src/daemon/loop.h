@@ -14,6 +14,8 @@
  */
 #include "daemon/mesh/mesh_actor.h"
 #include "daemon/net/transport.h"
+#include "daemon/network/listener_watch.h"
+#include "daemon/network/network_actor.h"
 #include "daemon/notify.h"
 #include "daemon/transfer/stream_actor.h"
 #include <czmq.h>
@@ -36,9 +38,11 @@ struct loop_parts { /* all borrowed */
     struct shell_lookups *lookups;
     const struct stream_actor_config
         *streams; /* its actor is made here, when there is something for it */
-    const struct mesh_actor_config *mesh; /* likewise */
-    const struct mender_config *mender;   /* likewise */
-    zactor_t *recorder;                   /* NULL: no history is kept */
+    const struct mesh_actor_config *mesh;       /* likewise */
+    const struct mender_config *mender;         /* likewise */
+    const struct network_actor_config *network; /* likewise */
+    struct listener_watch *listeners;           /* NULL: this host publishes no ports */
+    zactor_t *recorder;                         /* NULL: no history is kept */
     zsock_t *keys; /* EFFECT_KEYS goes there, as jobs (actor_message.h); NULL: nowhere */
     const struct store *store; /* to be counted only: the writer's */
     const char *data;          /* folder: what is exported goes into a file there */

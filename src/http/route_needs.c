@@ -65,6 +65,7 @@ static const struct line native[] = {
     FREE("/api/v1/prometheus"),
     FREE("/api/v1/validate"),
     /* The peer decides all of these. */
+    FREE("/api/v1/ports"),
     FREE("/api/v1/jobs"),
     FREE("/api/v1/rebalance"),
     FREE("/api/v1/info"),

@@ -92,7 +92,7 @@ void haproxy_tls_listener(struct buf *out, const struct mesh *m)
 
 static bool is_here(const struct mesh *m, const struct mesh_server *server)
 {
-    return m->tls.on && !ulid_is_zero(&server->node) &&
+    return m->tls.on && !server->tunneled && !ulid_is_zero(&server->node) &&
            ulid_equal(&server->node, &m->tls.authority.node);
 }
 

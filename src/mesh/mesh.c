@@ -115,6 +115,7 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
             .id = e->instance,
             .addr = arena_bytes(&s->mem, e->addr),
             .port = e->port,
+            .tunneled = e->tunneled,
             .share = e->weight,
             .trial = trial_of(&s->spec, about, e),
             .wanted = true,
@@ -144,8 +145,8 @@ static bool find_tls(const struct mesh *m, struct mesh_service *s)
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
         const struct mesh_node *node = mesh_tls_node(&m->tls, &server->node);
-        bool tls =
-            m->tls.on && !ulid_equal(&server->node, &m->tls.authority.node) && node && !node->shut;
+        bool tls = m->tls.on && !server->tunneled &&
+                   !ulid_equal(&server->node, &m->tls.authority.node) && node && !node->shut;
 
         other = other || (tls != server->tls && server->told != MESH_TOLD_NOTHING);
         server->tls = tls;

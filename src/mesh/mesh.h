@@ -30,6 +30,7 @@ struct mesh_server {
     struct ulid node;    /* its host; zero for a registration, which Kith did not start */
     struct ulid version; /* which it runs; zero for a registration */
     bool tls;            /* that is another host, whose HAProxy hands on to it */
+    bool tunneled;       /* it has a private address: WireGuard encrypts in place of TLS */
     struct bytes addr;   /* of the service's arena */
     uint16_t port;
     uint32_t share; /* its weight as the registry has it, LOOKUP_WEIGHT for most */

@@ -209,6 +209,10 @@ static void take_read(struct peer *p, struct turn *t, const struct event *event)
 {
     if (event->kind == EVENT_LOG_READ)
         control_log_read(p->control, t, &event->log_read);
+    else if (event->kind == EVENT_SIZED)
+        control_sized(p->control, t, &event->sized);
+    else if (event->kind == EVENT_ZONE_READ)
+        control_zone_read(p->control, t, &event->zone_read);
     else if (event->kind == EVENT_HISTORY_READ)
         control_history_read(p->control, t, &event->history_read);
     else
@@ -255,16 +259,16 @@ static void dispatch(struct peer *p, struct turn *t, const struct event *event, 
     case EVENT_MESH:
         control_mesh(p->control, t, event->mesh);
         break;
-    case EVENT_SIZED:
-        control_sized(p->control, t, &event->sized);
+    case EVENT_NETWORK:
+    case EVENT_LISTENERS:
+        control_network(p->control, t, event);
         break;
+    case EVENT_SIZED:
+    case EVENT_ZONE_READ:
     case EVENT_LOG_READ:
     case EVENT_HISTORY_READ:
     case EVENT_AUDITED:
         take_read(p, t, event);
-        break;
-    case EVENT_ZONE_READ:
-        control_zone_read(p->control, t, &event->zone_read);
         break;
     case EVENT_EXEC_SAID:
         control_exec_said(p->control, t, &event->exec_said);

@@ -6,6 +6,7 @@
 #include "runner/devices.h"
 #include "runner/fetch.h"
 #include "runner/mounts.h"
+#include "runner/network.h"
 #include "runner/secrets.h"
 #include "runner/tool.h"
 #include "runtime/boxcall.h"
@@ -40,6 +41,7 @@ struct start { /* what the steps of a start have in common */
     char *data, *id;
     char *writable; /* the directory of its writable layer, relative to the container's */
     struct fetch_order order;
+    struct container_network network;
     int listener, input, output; /* for the container */
     char *why;
     size_t why_size;
@@ -227,6 +229,8 @@ static int write_config(const struct start *s)
         .root = arena_printf(s->mem, "%s/root", s->box->dir),
         .init = fetch_beside(s->mem, "kith-init"),
         .cgroup = cgroup,
+        .netns = s->network.netns,
+        .resolv_conf = s->network.resolv_conf,
         .secrets = runsecrets_have_files(s->box->secrets)
                        ? runsecrets_folder(&s->intent->instance, s->mem)
                        : NULL,
@@ -366,6 +370,9 @@ static int make(struct start *s)
     if (rc == 0)
         rc = make_folder(s);
     if (rc == 0)
+        rc =
+            network_open(&s->network, s->intent, s->data, s->box->dir, s->mem, s->why, s->why_size);
+    if (rc == 0)
         rc = mount_root(s);
     if (rc == 0)
         rc = write_config(s);
@@ -373,6 +380,7 @@ static int make(struct start *s)
         rc = listen_for(s);
     if (rc == 0)
         rc = run_runc(s, &s->box->pid);
+    network_close(&s->network);
     if (rc == 0)
         rc = secrets_tell_box(s->box->secrets, s->box->control, s->why, s->why_size);
     if (rc == 0 && spec->listens_n > 0 &&

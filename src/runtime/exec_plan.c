@@ -1,5 +1,6 @@
 #include "runtime/exec_plan.h"
 
+#include "network/network_range.h"
 #include "os/procfs.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
@@ -98,6 +99,34 @@ bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_a
     argv[2] = arena_printf(mem, "%" PRIu32, for_ms);
     if (state.runner_pid != 0) /* what has lost its parent is kith-run's child */
         argv[3] = arena_printf(mem, "%" PRIu32, state.runner_pid);
+    *ret_argv = argv;
+    *ret_env = arena_alloc(mem, sizeof **ret_env);
+    return true;
+}
+
+bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_argv, char ***ret_env,
+                       struct arena *mem)
+{
+    char **argv = arena_array(mem, 6, sizeof *argv);
+    struct run_intent intent;
+    struct run_state state;
+    if (!state_of(p, &state, mem) ||
+        !rundir_intent(arena_printf(mem, "%s/run/%s", p->data, ulid_text(&p->instance).s), &intent,
+                       mem))
+        return false;
+    for (uint32_t i = 0; i < intent.container.listens_n; i++) {
+        if (intent.container.listens[i].inside == port) {
+            port = intent.container.listens[i].port;
+            break;
+        }
+    }
+    argv[0] = arena_printf(mem, "%s", p->kith_run);
+    argv[1] = arena_printf(mem, "connect");
+    argv[2] =
+        arena_printf(mem, "%" PRIu32, intent.network.mode == NETWORK_MODE_HOST ? 0 : state.pid);
+    argv[3] = intent.network.address ? arena_printf(mem, "%s", ipv4_text(intent.network.address).s)
+                                     : arena_str(mem, intent.network.host_address);
+    argv[4] = arena_printf(mem, "%u", port);
     *ret_argv = argv;
     *ret_env = arena_alloc(mem, sizeof **ret_env);
     return true;

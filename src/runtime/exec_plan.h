@@ -21,4 +21,8 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
 bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_argv,
                        char ***ret_env, struct arena *mem);
 
+/* The same for `kith-run connect`, to a TCP port of the instance; p->argv is not used. */
+bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_argv, char ***ret_env,
+                       struct arena *mem);
+
 #endif

@@ -6,16 +6,19 @@ kith_runtime_sources = files(
     'container_user.c',
     'exec_plan.c',
     'images.c',
+    'netdev.c',
+    'netlink.c',
     'numa.c',
     'outlog.c',
     'portmap.c',
     'procenv.c',
+    'resolv_conf.c',
     'rundir.c',
     'runfiles.c',
     'runsecrets.c',
 )
 kith_runtime_deps = [
-    kith_base_dep, kith_os_dep, kith_wire_dep,
+    kith_base_dep, kith_network_dep, kith_os_dep, kith_wire_dep,
 ]
 kith_runtime = static_library(
     'kith_runtime',

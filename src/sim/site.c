@@ -295,8 +295,6 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_CLEAN:
         sim_procs_clean(s->procs, &e->clean);
         break;
-    case EFFECT_DISCARD: /* simulated processes have no writable layer */
-        break;
     case EFFECT_CHECK:
         execute_check(s, &e->check, now_us);
         break;
@@ -329,6 +327,8 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_EXEC:
     case EFFECT_LOOKUP: /* no applications there */
     case EFFECT_MESH_TRUST:
+    case EFFECT_DISCARD: /* simulated processes have no writable layer */
+    case EFFECT_NETWORK:
     case EFFECT_MESH_RELAY:
     case EFFECT_KEYS:
     case EFFECT_STREAM:  /* what goes over one is not played */

@@ -28,6 +28,9 @@
  *     insecure: false
  *     port-base: 5484
  *     ports: 20000-29999                    given to services
+ *     network-range: 10.72.0.0/14           of the private networks, the same on every host
+ *     network-port: 5482                    UDP, for WireGuard
+ *     network-mtu: 1420                     of the private networks
  *     user: nobody                          of services that name none
  *     lookup: /run/kith/lookup              where applications look services up
  *     lookup-group: apps                    who may; without it everybody on the host
@@ -99,12 +102,14 @@ struct config { /* what is not given is empty */
     bool insecure, messages;
     const struct bytes *doors; /* of the message bus; not checked here */
     uint32_t doors_n;
-    uint32_t port_base;        /* 0: not given */
-    struct bytes ports;        /* LOW-HIGH */
-    struct bytes user;         /* of services that name none */
-    struct bytes lookup;       /* path of a folder */
-    struct bytes lookup_group; /* of users */
-    const struct bytes *https; /* ADDR:PORT, or none; not checked here */
+    uint32_t port_base;                 /* 0: not given */
+    struct bytes ports;                 /* LOW-HIGH */
+    struct bytes network_range;         /* not checked here */
+    uint32_t network_port, network_mtu; /* 0: not given */
+    struct bytes user;                  /* of services that name none */
+    struct bytes lookup;                /* path of a folder */
+    struct bytes lookup_group;          /* of users */
+    const struct bytes *https;          /* ADDR:PORT, or none; not checked here */
     uint32_t https_n;
     const struct bytes *http_names; /* not checked here */
     uint32_t http_names_n;

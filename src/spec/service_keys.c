@@ -11,6 +11,7 @@
 #include "spec/job_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
+#include "spec/network_keys.h"
 #include "spec/place_keys.h"
 #include "spec/scale_keys.h"
 #include "spec/secret_keys.h"
@@ -315,6 +316,8 @@ static const struct schema_key service_keys[] = {
     {"run", "run: {exec: [prog, arg]}", SCHEMA_MAP, .required = true, .sub = &run_schema},
     {"ports", "ports: {http: auto}", SCHEMA_CUSTOM, .read = read_ports,
      .max_items = SERVICE_SPEC_PORTS_MAX_ITEMS},
+    {"network", "network: private, or {publish: [\"8080:80\"]}", SCHEMA_CUSTOM,
+     FIELD(service_spec, network), .read = network_keys_read},
     {"needs", "needs: [redis]", SCHEMA_CUSTOM, .read = edge_keys_read_needs,
      .max_items = SERVICE_SPEC_NEEDS_MAX_ITEMS},
     {"wants", "wants: [cache]", SCHEMA_CUSTOM, .read = edge_keys_read_wants,

@@ -7,6 +7,7 @@
 #include "spec/function_keys.h"
 #include "spec/mesh_keys.h"
 #include "spec/messages_keys.h"
+#include "spec/network_keys.h"
 #include "spec/place_keys.h"
 #include "spec/scale_keys.h"
 #include "spec/secret_keys.h"
@@ -434,6 +435,7 @@ void service_write(struct buf *out, const struct service_spec *s)
     write_volumes(out, &s->container);
     container_settings_write(out, &s->container);
     write_ports(out, s);
+    network_keys_write(out, &s->network);
     edge_keys_write_needs(out, s);
     write_names(out, "wants", s->wants, s->wants_n);
     write_check(out, "startup", s->startup, check_keys_startup_defaults());

@@ -15,6 +15,7 @@ kith_view = static_library(
         'graph_tree.c',
         'heal_fields.c',
         'job_fields.c',
+        'port_fields.c',
         'reply_fields.c',
         'rfc3339.c',
         'safe.c',

@@ -10,6 +10,7 @@
 #include "view/graph_fields.h"
 #include "view/heal_fields.h"
 #include "view/job_fields.h"
+#include "view/port_fields.h"
 #include "view/safe.h"
 #include "view/secret_fields.h"
 #include "view/service_fields.h"
@@ -393,6 +394,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
     {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},
     {.kind = WIRE_FLAG_LIST, .list = "flags", .columns = &flag_columns},
+    {.kind = WIRE_PORT_LIST, .list = "ports", .columns = &port_columns},
     {.kind = WIRE_JOB_LIST, .list = "jobs", .columns = &job_columns},
     {.kind = WIRE_JOB_BEGUN, .columns = &job_begun_columns},
     {.kind = WIRE_SESSION_LIST, .list = "sessions", .columns = &session_columns},

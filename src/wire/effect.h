@@ -40,6 +40,7 @@ enum effect_kind {
     EFFECT_LOOKUP,     /* what applications of this host read about some services and members */
     EFFECT_MESH_TRUST, /* whose certificates count in the mesh of this host; see proto/trust.toml */
     EFFECT_MESH_RELAY, /* calls between clusters; likewise */
+    EFFECT_NETWORK,    /* the private networks of this host as a whole: EVENT_NETWORK answers */
     EFFECT_KEYS,       /* keys and sessions as they are now, for whoever shows them */
     EFFECT_EXPORT,     /* what is to be kept for people in a file of its own */
     EFFECT_LOG,        /* a line for the daemon's log */
@@ -124,7 +125,8 @@ struct effect_start {
     const struct file_spec *files;   /* resolved as argv */
     uint32_t files_n;
     struct artifact_spec artifact;
-    struct ulid version;              /* as in run_intent */
+    struct ulid version; /* as in run_intent */
+    struct network_start network;
     const struct run_secret *secrets; /* opened: they go into no file */
     uint32_t secrets_n;
 };
@@ -231,6 +233,7 @@ struct lookup_endpoint {
     uint32_t meta_n;
     enum endpoint_health health;
     bool by_host;              /* its health is that of its host's checks */
+    bool tunneled;             /* it has a private address, which is reached through WireGuard */
     enum endpoint_health own;  /* by_host: what it would be without them */
     struct bytes registration; /* its name; empty: Kith started it */
     uint32_t ttl_ms;           /* of a registration that has to be renewed */
@@ -438,6 +441,7 @@ struct effect {
         struct effect_lookup lookup;
         struct effect_mesh_trust mesh_trust;
         struct effect_mesh_relay mesh_relay;
+        struct network_plan network;
         struct effect_keys keys;
         struct effect_backup backup;
         struct effect_stream stream;

@@ -82,6 +82,7 @@ static const struct wire_field effect_start_fields[] = {
     TABLE_LIST(effect_start, 16, files, STRUCT, .sub = &file_spec_struct, .secret = true),
     TABLE_FIELD(effect_start, 17, artifact, STRUCT, .sub = &artifact_spec_struct),
     TABLE_LIST(effect_start, 18, secrets, STRUCT, .sub = &run_secret_struct, .secret = true),
+    TABLE_FIELD(effect_start, 40, network, STRUCT, .sub = &network_start_struct),
     TABLE_FIELD(effect_start, 50, lease_us, I64),
     TABLE_FIELD(effect_start, 60, container, STRUCT, .sub = &container_spec_struct),
     TABLE_FIELD(effect_start, 63, version, ULID),
@@ -201,6 +202,7 @@ static const struct wire_field lookup_endpoint_fields[] = {
     TABLE_FIELD(lookup_endpoint, 15, output, STR),
     TABLE_LIST(lookup_endpoint, 16, checks, STRUCT, .sub = &endpoint_check_struct),
     TABLE_FIELD(lookup_endpoint, 17, by_host, BOOL),
+    TABLE_FIELD(lookup_endpoint, 40, tunneled, BOOL),
     TABLE_FIELD(lookup_endpoint, 18, own, ENUM, .names = &endpoint_health_enum),
     TABLE_FIELD(lookup_endpoint, 19, version, ULID),
 };
@@ -383,6 +385,7 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_LOOKUP] = {"lookup", &effect_lookup_table},
     [EFFECT_MESH_TRUST] = {"mesh-trust", &effect_mesh_trust_struct},
     [EFFECT_MESH_RELAY] = {"mesh-relay", &effect_mesh_relay_struct},
+    [EFFECT_NETWORK] = {"network", &network_plan_struct},
     [EFFECT_KEYS] = {"keys", &effect_keys_table},
     [EFFECT_EXPORT] = {"export", &effect_export_table},
     [EFFECT_LOG] = {"log", &effect_log_table},

@@ -45,6 +45,9 @@ static const struct wire_field event_start_fields[] = {
     TABLE_FIELD(event_start, 24, cluster_name, STR),
     TABLE_FIELD(event_start, 40, audit_last, BYTES),
     TABLE_FIELD(event_start, 50, claims, STRUCT, .sub = &resources_struct),
+    TABLE_FIELD(event_start, 43, hostname, STR),
+    TABLE_FIELD(event_start, 41, network_range, STRUCT, .sub = &network_range_struct),
+    TABLE_FIELD(event_start, 42, network_port, U16),
 };
 TABLE(event_start);
 
@@ -220,6 +223,8 @@ static const struct {
     [EVENT_BACKED_UP] = {"backed-up", &event_backed_up_table},
     [EVENT_DATA_MOVED] = {"data-moved", &event_data_moved_table},
     [EVENT_MESH] = {"mesh", &event_mesh_table},
+    [EVENT_NETWORK] = {"network", &network_status_struct},
+    [EVENT_LISTENERS] = {"listeners", &port_listeners_struct},
     [EVENT_FLUSH] = {"flush", &nothing_table},
     [EVENT_TIME] = {"time", &nothing_table},
     [EVENT_STORED] = {"stored", &event_token_table},

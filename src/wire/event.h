@@ -35,6 +35,8 @@ enum event_kind {
     EVENT_BACKED_UP,     /* answer to EFFECT_BACKUP */
     EVENT_DATA_MOVED,    /* answer to EFFECT_MOVE_DATA */
     EVENT_MESH,          /* how the mesh of this host does has changed */
+    EVENT_NETWORK,       /* answer to EFFECT_NETWORK, and whenever that answer changes */
+    EVENT_LISTENERS,     /* other programs of this host listen on other ports than before */
     EVENT_MENDED,        /* answer to EFFECT_MEND */
     EVENT_FLUSH,         /* there are no more frames, though the last said so */
     EVENT_STOP, /* the daemon was told to end: SIGTERM (leave false) or SIGINT (leave true) */
@@ -79,6 +81,7 @@ struct event_start {
     struct bytes cluster_name; /* what people call the cluster: --datacenter */
     struct bytes host;         /* address that this host is reached at */
     struct bytes bind;         /* address that its daemon binds; see control/common/hostaddr.h */
+    struct bytes hostname;     /* of the machine, which containers on its network share */
     const struct bytes *interfaces; /* every address that it has; none: not known */
     uint32_t interfaces_n;
     const struct member_addr *addrs; /* advertised */
@@ -90,7 +93,9 @@ struct event_start {
     struct resources capacity;
     struct resources claims;      /* what instances may claim together; 0: capacity. Disk, 0: any */
     uint16_t port_low, port_high; /* range given to instances, both ends included */
-    bool wan;                     /* profile: longer time-outs */
+    struct network_range network_range; /* of the private networks; zero: the default */
+    uint16_t network_port;              /* of WireGuard; 0: the default */
+    bool wan;                           /* profile: longer time-outs */
     kith_time
         tombstones_us; /* period of their collection; 0: the default (gossip/membership/tombstone_gc.h) */
     kith_time conflicts_us; /* how long overwritten concurrent values are kept; 0: the default */
@@ -283,6 +288,8 @@ struct event {
         struct event_counted counted;
         struct event_backed_up backed_up;
         struct event_data_moved data_moved;
+        struct network_status network;
+        struct port_listeners listeners;
         struct bytes mesh; /* struct mesh_status, encoded */
         struct {           /* EVENT_STOP */
             bool leave;

@@ -1,5 +1,6 @@
 #include "api/dns/dns.h"
 
+#include "api/dns/containers.h"
 #include "api/dns/streams.h"
 #include "api/dns/udp.h"
 #include "base/mem.h"
@@ -59,17 +60,23 @@ struct dns *dns_open(struct dns_config *config, struct buf *why)
     (void)!getrandom(seeds, sizeof(seeds), 0);
     d->config = config;
     pthread_mutex_init(&d->lock, NULL);
-    config->respond.forwards = config->forwards_n > 0;
+    config->respond.forwards = config->forwards_n > 0 || config->for_containers;
     config->respond.seed = seeds[0];
     d->desk.responder = responder_new(&config->respond);
     d->desk.rate = config->rate ? rate_new(config->rate, seeds[1]) : NULL;
     d->desk.rate_own = config->rate_own;
     d->streams = streams_new(&d->desk);
-    if (config->forwards_n) {
+    if (config->for_containers)
+        d->desk.containers = dns_containers_new(/* follow_host= */ config->forwards_n == 0);
+    if (config->respond.forwards) {
+        static const char *const local[] = {"127.0.0.1:53"}; /* the default of resolv.conf(5) */
+
         d->answer = mem_alloc(DNS_MESSAGE);
-        d->desk.forward = forward_new(config->forwards, config->forwards_n, why);
+        d->desk.forward = config->forwards_n
+                              ? forward_new(config->forwards, config->forwards_n, why)
+                              : forward_new(local, 1, why);
     }
-    if ((config->forwards_n == 0 || d->desk.forward) && listen_all(d, why) == 0)
+    if ((!config->respond.forwards || d->desk.forward) && listen_all(d, why) == 0)
         return d;
     dns_stop(d);
     return NULL;
@@ -84,6 +91,7 @@ void dns_stop(struct dns *d)
         udp_close(d->listeners[i].udp);
     streams_free(d->streams);
     forward_free(d->desk.forward);
+    dns_containers_free(d->desk.containers);
     rate_free(d->desk.rate);
     responder_free(d->desk.responder);
     pthread_mutex_destroy(&d->lock);
@@ -193,6 +201,11 @@ static void actor(zsock_t *pipe, void *arg)
 void dns_start(struct dns *d)
 {
     d->actor = zactor_new(actor, d);
+}
+
+void dns_set_plan(struct dns *d, const struct network_plan *plan)
+{
+    dns_containers_update(d->desk.containers, plan);
 }
 
 /* ---- metrics ---- */

@@ -11,14 +11,16 @@
 #include "api/dns/dns_context.h"
 #include "api/dns/forward.h"
 #include "base/buf.h"
+#include "wire/gen/network.h"
 
-struct dns_config {                /* borrowed until dns_stop() */
-    const char *const *addresses;  /* ADDR:PORT, each for UDP and TCP */
-    size_t addresses_n;            /* DNS_CONTEXT_ADDRESSES_MAX at most */
-    const char *const *forwards;   /* servers, ADDR:PORT */
-    size_t forwards_n;             /* 0: recursion is refused; FORWARD_SERVERS_MAX at most */
-    uint32_t rate;                 /* answers a second to one network; 0: no limit */
-    bool rate_own;                 /* also to this host's own processes */
+struct dns_config {               /* borrowed until dns_stop() */
+    const char *const *addresses; /* ADDR:PORT, each for UDP and TCP */
+    size_t addresses_n;           /* DNS_CONTEXT_ADDRESSES_MAX at most */
+    const char *const *forwards;  /* servers, ADDR:PORT */
+    size_t forwards_n;            /* 0: recursion is refused; FORWARD_SERVERS_MAX at most */
+    uint32_t rate;                /* answers a second to one network; 0: no limit */
+    bool rate_own;                /* also to this host's own processes */
+    bool for_containers; /* see containers.h; without `forwards` it uses the host's resolvers */
     struct respond_config respond; /* `forwards` and `seed` are filled in here */
 };
 
@@ -28,6 +30,9 @@ struct dns;
 struct dns *dns_open(struct dns_config *config, struct buf *why);
 void dns_start(struct dns *d);
 void dns_stop(struct dns *d); /* may be given NULL */
+
+/* For containers: the names that they resolve from now on. Any thread. */
+void dns_set_plan(struct dns *d, const struct network_plan *plan);
 
 /* Queries up to now; from any thread. */
 uint64_t dns_answered(struct dns *d);

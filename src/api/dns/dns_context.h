@@ -8,6 +8,7 @@
 #define DNS_CONTEXT_ADDRESSES_MAX 4
 
 struct forward;
+struct dns_containers;
 
 struct dns_context_counts {
     uint64_t udp, tcp;               /* queries */
@@ -19,10 +20,11 @@ struct dns_context_counts {
 
 struct dns_context {
     struct responder *responder;
-    struct rate *rate;       /* NULL: no limit */
-    bool rate_own;           /* for clients of this host, too */
-    struct forward *forward; /* NULL: nothing is sent on */
-    kith_time now_us;        /* of this turn */
+    struct rate *rate;                 /* NULL: no limit */
+    bool rate_own;                     /* for clients of this host, too */
+    struct forward *forward;           /* NULL: nothing is sent on */
+    struct dns_containers *containers; /* NULL: its clients are not the containers of this host */
+    kith_time now_us;                  /* of this turn */
     struct dns_context_counts counts;
     struct times times; /* from a query's arrival in the thread to its answer's departure */
 };

@@ -22,6 +22,7 @@ struct asking {
     size_t query_len, question_end;            /* without the length */
     uint8_t id[2];                             /* the client's */
     int fd;
+    size_t first; /* of the servers */
     unsigned tries;
     kith_time until_us;
     struct buf in;           /* TCP: length and what has come of the message */
@@ -30,13 +31,8 @@ struct asking {
 
 TAILQ_HEAD(askings, asking);
 
-struct server {
-    struct sockaddr_storage addr;
-    socklen_t len;
-};
-
 struct forward {
-    struct server servers[FORWARD_SERVERS_MAX];
+    struct forward_server servers[FORWARD_SERVERS_MAX];
     size_t servers_n, first; /* the one that answered last is asked first */
     int epoll_fd;
     struct askings waiting, done;
@@ -55,7 +51,7 @@ struct forward *forward_new(const char *const *servers, size_t n, struct buf *wh
     TAILQ_INIT(&f->done);
     f->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     for (size_t i = 0; i < n && i < FORWARD_SERVERS_MAX; i++) {
-        struct server *s = &f->servers[f->servers_n++];
+        struct forward_server *s = &f->servers[f->servers_n++];
 
         if (listen_parse(servers[i], &s->addr, &s->len) == 0)
             continue;
@@ -109,10 +105,19 @@ static bool is_stream(const struct asking *a)
     return a->client.stream != 0;
 }
 
+static const struct forward_server *server_of(const struct forward *f, const struct asking *a)
+{
+    const struct forward_servers *own = &a->client.servers;
+    size_t turn = a->first + a->tries;
+
+    return own->n ? &own->list[turn % own->n] : &f->servers[turn % f->servers_n];
+}
+
 /* Sends to the next server, by a new socket. Not 0: it does not go. */
 static int ask(struct forward *f, struct asking *a)
 {
-    const struct server *s = &f->servers[(f->first + a->tries) % f->servers_n];
+    a->first = a->tries ? a->first : f->first;
+    const struct forward_server *s = server_of(f, a);
     struct epoll_event event = {.events = is_stream(a) ? EPOLLOUT : EPOLLIN, .data.ptr = a};
 
     close_socket(a);
@@ -214,7 +219,7 @@ static void take_datagram(struct forward *f, struct asking *a, kith_time now_us)
     if (len < 0) { /* nobody is there */
         go_on(f, a, now_us);
     } else if (is_answer(a, f->in, (size_t)len)) {
-        f->first = (f->first + a->tries - 1) % f->servers_n;
+        f->first = a->first + a->tries - 1;
         buf_append(&a->in, f->in, (size_t)len);
         finish(f, a);
     }
@@ -234,7 +239,7 @@ static void take_stream(struct forward *f, struct asking *a, kith_time now_us)
     if (a->in.len >= whole && is_answer(a, a->in.data + LENGTH, whole - LENGTH)) {
         memmove(a->in.data, a->in.data + LENGTH, whole - LENGTH);
         a->in.len = whole - LENGTH;
-        f->first = (f->first + a->tries - 1) % f->servers_n;
+        f->first = a->first + a->tries - 1;
         finish(f, a);
     } else if (len <= 0 || a->in.len >= whole) {
         go_on(f, a, now_us);

@@ -23,6 +23,16 @@
 #define FORWARD_QUERY_MAX   1232 /* bytes of a query that is sent on */
 #define FORWARD_CONTROL     64
 
+struct forward_server {
+    struct sockaddr_storage addr;
+    socklen_t len;
+};
+
+struct forward_servers {
+    struct forward_server list[FORWARD_SERVERS_MAX];
+    size_t n;
+};
+
 struct forward_client { /* who gets the answer */
     int fd;             /* UDP: to be sent by */
     uint64_t stream;    /* TCP: its number; 0: UDP */
@@ -30,6 +40,7 @@ struct forward_client { /* who gets the answer */
     socklen_t addr_len;
     uint8_t control[FORWARD_CONTROL]; /* where the query came in */
     size_t control_len;
+    struct forward_servers servers; /* for this client; none: the default ones */
 };
 
 struct forward_done {

@@ -2,6 +2,7 @@
 kith_api_dns_sources = files(
     'answer_cache.c',
     'answers.c',
+    'containers.c',
     'dns.c',
     'dns_nodes.c',
     'forward.c',

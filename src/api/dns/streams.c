@@ -1,5 +1,6 @@
 #include "api/dns/streams.h"
 
+#include "api/dns/containers.h"
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/listen.h"
@@ -27,6 +28,7 @@ struct stream {
     TAILQ_ENTRY(stream) others; /* who asked last is last */
     uint64_t number;
     kith_time since_us; /* when it asked a whole question last, or came */
+    struct sockaddr_storage from;
     struct buf in, out; /* what has come and is not answered; what has not been taken */
     size_t out_at;      /* so much of it has */
     bool waits;         /* for what was sent on */
@@ -42,6 +44,7 @@ struct streams {
     size_t listeners_n;
     struct stream_list open, closed;
     uint64_t number;
+    struct dns_query asked; /* that is being answered */
     uint8_t answer[LENGTH + DNS_MESSAGE];
 };
 
@@ -157,7 +160,7 @@ static void put(struct stream *c, const uint8_t *message, size_t len)
 
 static void send_on(struct streams *s, struct stream *c, struct bytes query)
 {
-    struct forward_client client = {.fd = -1, .stream = c->number};
+    struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->asked.servers};
     size_t len;
 
     if (forward_send(s->desk->forward, &client, query, s->desk->now_us) == 0) {
@@ -173,7 +176,7 @@ static void send_on(struct streams *s, struct stream *c, struct bytes query)
 /* What stands in s->answer is the answer if it cannot be asked for now. */
 static void resolve(struct streams *s, struct stream *c, struct bytes query, size_t len)
 {
-    struct forward_client client = {.fd = -1, .stream = c->number};
+    struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->asked.servers};
 
     c->waits = forward_send_other(s->desk->forward, &client, query,
                                   responder_other(s->desk->responder), s->desk->now_us) == 0;
@@ -191,8 +194,12 @@ static void answer(struct streams *s, struct stream *c, struct bytes query)
     c->since_us = s->desk->now_us;
     TAILQ_REMOVE(&s->open, c, others);
     TAILQ_INSERT_TAIL(&s->open, c, others);
-    switch (responder_answer(s->desk->responder, query.data, query.len, /* tcp= */ true, s->answer,
-                             &len)) {
+    s->asked = (struct dns_query){.from = (struct sockaddr *)&c->from,
+                                  .message = query,
+                                  .tcp = true,
+                                  .now_us = s->desk->now_us};
+    switch (dns_containers_answer(s->desk->containers, s->desk->responder, &s->asked, s->answer,
+                                  &len)) {
     case RESPOND_ANSWER:
         put(c, s->answer, len);
         break;
@@ -267,6 +274,7 @@ static void add(struct streams *s, int fd)
 
     *c = (struct stream){
         .kind = STREAM, .fd = fd, .number = ++s->number, .since_us = s->desk->now_us};
+    (void)getpeername(fd, (struct sockaddr *)&c->from, &(socklen_t){sizeof(c->from)});
     TAILQ_INSERT_TAIL(&s->open, c, others);
     s->desk->counts.streams++;
     if (epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, fd, &event) != 0)

@@ -1,5 +1,6 @@
 #include "api/dns/udp.h"
 
+#include "api/dns/containers.h"
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/listen.h"
@@ -14,7 +15,8 @@ struct udp {
     struct dns_context *desk;
     int fd;
     struct sockaddr_storage own;
-    bool anywhere; /* bound to any address: where a query came in is asked for */
+    bool anywhere;          /* bound to any address: where a query came in is asked for */
+    struct dns_query asked; /* that is being answered */
     struct mmsghdr in[UDP_BATCH], out[UDP_BATCH];
     struct iovec in_iov[UDP_BATCH], out_iov[UDP_BATCH];
     struct sockaddr_storage from[UDP_BATCH];
@@ -121,7 +123,8 @@ static int receive(struct udp *u)
 
 static struct forward_client client_of(const struct udp *u, const struct msghdr *from)
 {
-    struct forward_client client = {.fd = u->fd, .addr_len = from->msg_namelen};
+    struct forward_client client = {
+        .fd = u->fd, .addr_len = from->msg_namelen, .servers = u->asked.servers};
 
     memcpy(&client.addr, from->msg_name, from->msg_namelen);
     client.control_len = from->msg_controllen;
@@ -185,7 +188,10 @@ static size_t answer(struct udp *u, size_t i, uint8_t *out)
     case RATE_PASS:
         break;
     }
-    switch (responder_answer(d->responder, u->query[i], size, /* tcp= */ false, out, &len)) {
+    u->asked.from = from->msg_name;
+    u->asked.message = bytes_of(u->query[i], size);
+    u->asked.now_us = d->now_us;
+    switch (dns_containers_answer(d->containers, d->responder, &u->asked, out, &len)) {
     case RESPOND_ANSWER:
         return len;
     case RESPOND_FORWARD:

@@ -245,6 +245,11 @@ void native_data(struct exchange *x)
     native_ask(x, WIRE_GET_DATA, &(struct get_data){.service = x->match.args[0]}, native_list);
 }
 
+void native_ports(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_PORTS, &(struct get_ports){0}, native_list);
+}
+
 void native_jobs(struct exchange *x)
 {
     native_ask(x, WIRE_GET_JOBS, &(struct get_jobs){0}, native_list);

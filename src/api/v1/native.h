@@ -128,6 +128,7 @@ void native_report_flag(struct exchange *x); /* one report, or a list */
 void native_flag_value(struct exchange *x);  /* `user`, `service`; out of the lookup file */
 void native_ofrep_flag(struct exchange *x);  /* the same for OpenFeature's clients */
 void native_ofrep_flags(struct exchange *x);
+void native_ports(struct exchange *x);
 void native_jobs(struct exchange *x);
 void native_job(struct exchange *x);
 void native_run_job(struct exchange *x);

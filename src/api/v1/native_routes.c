@@ -20,6 +20,7 @@ static const struct route routes[] = {
     {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/services/:", native_remove},
     {METHOD_GET, ROUTE_READS, "/api/v1/services/:/endpoints", native_endpoints},
     {METHOD_GET, ROUTE_READS, "/api/v1/services/:/data", native_data},
+    {METHOD_GET, ROUTE_READS, "/api/v1/ports", native_ports},
     {METHOD_GET, ROUTE_READS, "/api/v1/jobs", native_jobs},
     {METHOD_GET, ROUTE_READS, "/api/v1/jobs/:", native_job},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/jobs/:/run", native_run_job},

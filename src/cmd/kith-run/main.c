@@ -22,6 +22,7 @@
 #include "runner/check.h"
 #include "runner/child.h"
 #include "runner/clean.h"
+#include "runner/connect.h"
 #include "runner/container.h"
 #include "runner/end.h"
 #include "runner/hook.h"
@@ -463,6 +464,8 @@ int main(int argc, char **argv)
         return check_run(argv[2], argv[3], argv + 4);
     if (argc >= 4 && strcmp(argv[1], "call") == 0)
         return call_run(argv[2], argv + 3);
+    if (argc == 5 && strcmp(argv[1], "connect") == 0)
+        return connect_run(argv[2], argv[3], argv[4]);
     if (argc >= 3 && strcmp(argv[1], "measure") == 0)
         return measure_run(argv + 2);
     if (argc == 3 && strcmp(argv[1], "clean") == 0)

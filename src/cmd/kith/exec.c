@@ -150,6 +150,7 @@ static bool go_on(struct conversation *c, int *ret_status)
     if (!said)
         return false;
     c->question.argv_n = 0;
+    c->question.connect = 0;
     drop_input(c, said->input_taken);
     c->question.output_from += said->output.len;
     c->question.errors_from += said->errors.len;
@@ -194,6 +195,26 @@ int kith_exec(struct kith *k)
         ;
     if (c->terminal)
         leave_terminal();
+    mem_free(c);
+    return status;
+}
+
+int kith_exec_connect(struct kith *k, uint16_t port)
+{
+    struct conversation *c = mem_alloc(sizeof(*c));
+    int status = KITH_DONE;
+
+    *c = (struct conversation){.k = k, .wait_ms = WAIT_SHORT_MS};
+    c->question = (struct exec){
+        .instance = bytes_str(kith_word(k, 0)), .session = ask_fresh_id(), .connect = port};
+    signal(SIGINT, on_interrupt);
+    signal(SIGTERM, on_interrupt);
+    while (go_on(c, &status))
+        ;
+    c->question.connect = 0;
+    c->question.end =
+        true; /* a host keeps few sessions, and would keep this one for half a minute */
+    (void)ask_once(k, WIRE_EXEC, &c->question, ASK_TIMEOUT_MS);
     mem_free(c);
     return status;
 }

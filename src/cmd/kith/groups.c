@@ -15,7 +15,7 @@ const struct verb_group verb_groups[] = {
      {"deploy", "stacks", "ps", "down", "compose config", "compose keys"}},
     {"Run services",
      {"import compose", "validate", "diff", "apply", "scale", "scale backtest", "start", "stop",
-      "restart", "rm", "rename", "check", "exec", "rollout", "rollback"}},
+      "restart", "rm", "rename", "check", "exec", "forward", "ports", "rollout", "rollback"}},
     {"Secrets and keys",
      {"secret set", "secret list", "secret rm", "cluster rotate", "cluster keys", "key renew"}},
     {"Feature flags",

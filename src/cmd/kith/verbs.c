@@ -93,6 +93,13 @@ static const struct verb verbs[] = {
     {"end session", "ID", 1, 1, 0, "end a session: others get its locks",
      "At any peer, also while the one that it was opened at is away. ID as `kith sessions` or Consul's clients write it.\n",
      kith_end_session},
+    {"ports", "", 0, 0, 0, "list the published ports",
+     "PROBLEM names the hosts on which a port does not answer, and the cause.\n", kith_ports},
+    {"forward", "SERVICE[/SLOT] [LOCAL:]PORT", 2, 2, 0,
+     "forward a local port to a port of an instance",
+     "Listens on 127.0.0.1 until it is interrupted, and carries TCP connections through the cluster connection.\n"
+     "LOCAL defaults to PORT; 0 chooses a free one. It needs the same permission as `kith exec`.\n",
+     kith_forward},
     {"jobs", "[NAME]", 0, 1, 0,
      "what runs at its times: the last run and the next, or one's last runs",
      "RUN is an instance: `kith logs RUN` shows what it printed. RESULT is ok, failed, runs, waits, stopped or lost (with its host).\n",

@@ -207,8 +207,6 @@ static int open_dns(struct daemon *d)
 {
     struct buf why = {0};
     const struct flags_dns *f = &d->flags.dns;
-    if (f->addresses_n == 0)
-        return 0;
     d->dns_config = (struct dns_config){
         .addresses = f->addresses,
         .addresses_n = f->addresses_n,
@@ -226,6 +224,11 @@ static int open_dns(struct daemon *d)
     for (unsigned i = 0; i < f->domains_n; i++)
         d->dns_config.respond.zone.domains[i].datacenter = d->flags.http.datacenter;
     fill_own_address(&d->dns_config.respond.zone, d->flags.advertise);
+    kithd_network_init(&d->network, &d->dns_config, d->flags.data, &d->identity.id,
+                       d->flags.network_mtu);
+    d->parts.network = &d->network.actor;
+    if (f->addresses_n == 0)
+        return 0;
     d->dns = dns_open(&d->dns_config, &why);
     if (d->dns != NULL || !f->by_default)
         return d->dns != NULL ? 0 : complain("DNS", &why);
@@ -336,6 +339,8 @@ static void open_actors(struct daemon *d)
         .entry = {d->flags.http.entries, d->flags.http.entries_n, d->flags.http.entry_cert},
         .check_certificates = tls_check};
     d->parts.mesh = &d->mesh;
+    if (listener_watch_init(&d->listeners, d->flags.bind, d->flags.port_low, d->flags.port_high))
+        d->parts.listeners = &d->listeners;
     look_at_certificates(&d->mesh);
     d->parts.procs = procs_start(d->procs);
     d->procs = NULL;
@@ -359,6 +364,7 @@ static void close_all(struct daemon *d)
     kithd_history_close(&d->history);
     http_stop(d->http); /* it shows DNS's metrics */
     dns_stop(d->dns);
+    listener_watch_deinit(&d->listeners);
     transport_free(d->parts.transport);
     procs_free(d->procs);
     lookup_file_close(d->lookups);

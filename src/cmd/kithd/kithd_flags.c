@@ -4,6 +4,7 @@
 #include "cmd/kithd/kithd_tags.h"
 #include "daemon/net/server_sockets.h"
 #include "daemon/transfer/stream_actor.h"
+#include "network/network_range.h"
 #include "os/log.h"
 #include "spec/config.h"
 #include "spec/spec_load.h"
@@ -50,6 +51,10 @@ static const struct flag table[] = {
     {"--insecure", NULL, "no keys at all; on loopback addresses only"},
     {"--port-base", "N", "first port of the daemon's own (default 5484)"},
     {"--ports", "LOW-HIGH", "given to services (default " PORTS_DEFAULT ")"},
+    {"--network-range", "CIDR",
+     "of private networks, the same on all hosts (default 10.72.0.0/14)"},
+    {"--network-port", "N", "UDP port of WireGuard between hosts (default 5482)"},
+    {"--network-mtu", "N", "of private networks (default: the uplink's minus 80)"},
     {"--user", "NAME", "of services that name none, as root (default " USER_DEFAULT ")"},
     {"--lookup", "DIR", "folder that applications look services up in (default DATA/lookup)"},
     {"--lookup-group", "NAME", "may look up (default: everybody on the host)"},
@@ -228,6 +233,7 @@ static void merge(struct config *c, const struct config *file)
     prefer(&c->name, file->name);
     prefer(&c->token, file->token);
     prefer(&c->ports, file->ports);
+    prefer(&c->network_range, file->network_range);
     prefer(&c->user, file->user);
     prefer(&c->devices, file->devices);
     prefer(&c->reserve, file->reserve);
@@ -273,6 +279,10 @@ static void merge(struct config *c, const struct config *file)
         c->back_us = file->back_us;
     if (c->fold_bytes == 0)
         c->fold_bytes = file->fold_bytes;
+    if (c->network_port == 0)
+        c->network_port = file->network_port;
+    if (c->network_mtu == 0)
+        c->network_mtu = file->network_mtu;
     if (c->port_base == 0)
         c->port_base = file->port_base;
     c->insecure = c->insecure || file->insecure;
@@ -363,6 +373,20 @@ static int read_range(struct flags *f, struct bytes text, struct arena *mem, str
     return 1;
 }
 
+static int read_network(struct flags *f, const struct config *c, struct buf *why)
+{
+    f->network_port = (uint16_t)c->network_port;
+    f->network_mtu = c->network_mtu;
+    if (c->network_range.len == 0 || range_parse(&f->network_range, c->network_range))
+        return 0;
+    buf_printf(why,
+               "--network-range \"" BYTES_FMT
+               "\": write an IPv4 network with a prefix length of %u to "
+               "%u, such as 10.72.0.0/14\n",
+               BYTES_ARG(c->network_range), RANGE_BITS_MIN, RANGE_BITS_MAX);
+    return 1;
+}
+
 static int read_level(struct flags *f, struct bytes text, struct arena *mem, struct buf *why)
 {
     const char *s = text.len > 0 ? arena_str(mem, text) : "info";
@@ -447,7 +471,7 @@ static int finish(struct flags *f, const struct config *c, struct arena *mem, st
     f->seeds_n = c->seeds_n;
     if (kithd_tags_read(f, c, mem, why) != 0 || read_ways(f, c, mem, why) != 0 ||
         read_range(f, c->ports, mem, why) != 0 || kithd_shares_read(&f->shares, c, mem, why) != 0 ||
-        read_level(f, c->log_level, mem, why) != 0)
+        read_network(f, c, why) != 0 || read_level(f, c->log_level, mem, why) != 0)
         return 1;
     if (f->http.entry_cert != NULL) /* HAProxy has another working directory */
         f->http.entry_cert = absolute(f->http.entry_cert, mem);

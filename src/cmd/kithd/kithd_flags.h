@@ -47,6 +47,9 @@ struct flags { /* texts live in the arena it was read with, or in argv */
     uint64_t image_bytes;   /* of a container's image, at most */
     struct shares shares;
     uint16_t port_base, port_low, port_high;
+    struct network_range network_range; /* zero: the default, as for the next two */
+    uint16_t network_port;
+    uint32_t network_mtu;
     enum log_level log_level;
 };
 

@@ -7,7 +7,9 @@
 #include "store/store.h"
 #include "store/store_backup.h"
 
+#include <limits.h>
 #include <string.h>
+#include <unistd.h>
 
 /* The addresses of one role, in the order of the ways. */
 static void add_addresses(struct event_start *s, struct member_addr *list, enum addr_role role,
@@ -40,6 +42,8 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
         .capacity = shell_host_capacity(f->data),
         .port_low = f->port_low,
         .port_high = f->port_high,
+        .network_range = f->network_range,
+        .network_port = f->network_port,
         .wan = f->wan,
         .conflicts_us = f->conflicts_us,
         .horizon_us = f->horizon_us,
@@ -52,6 +56,9 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
         .sign_public = d->sign.public_key,
         .version = bytes_str(KITH_VERSION),
     };
+    char *hostname = arena_alloc(&d->mem, HOST_NAME_MAX + 1);
+    if (gethostname(hostname, HOST_NAME_MAX) == 0)
+        s->hostname = bytes_str(hostname);
     s->claims = kithd_shares_apply(&f->shares, &s->capacity, shell_host_disk(f->data));
     s->interfaces_n = shell_host_addresses(&s->interfaces, &d->mem);
     identity_random(&s->seed, sizeof s->seed);

@@ -5,6 +5,7 @@
 #include "api/dns/dns.h"
 #include "cmd/kithd/kithd_flags.h"
 #include "cmd/kithd/kithd_history.h"
+#include "cmd/kithd/kithd_network.h"
 #include "daemon/alerts/mender.h"
 #include "daemon/loop.h"
 #include "daemon/probe/checks.h"
@@ -40,6 +41,8 @@ struct daemon {
     struct http *http; /* NULL: none */
     struct dns_config dns_config;
     struct dns *dns; /* NULL: none */
+    struct kithd_network network;
+    struct listener_watch listeners;
     struct kithd_history history;
     struct loop_parts parts;
 };

@@ -435,6 +435,7 @@ static const struct line lines[] = {
     FIELD(GET_ROLLOUT, SEE, SERVICE, get_rollout, service),
     BY(GET_SERVICES, services),
     FREE(GET_INSTANCES),
+    FREE(GET_PORTS),
     FREE(GET_JOBS),
     FREE(GET_DATA),
     FREE(GET_GRAPH),

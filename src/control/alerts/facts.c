@@ -16,12 +16,14 @@
 
 #define ONE             1000u /* counts are in thousandths */
 #define OF_SERVICE      5u    /* figures of each service */
-#define OF_DAEMON       5u
+#define OF_DAEMON       7u
 #define OF_BUS          1u
 #define UNMENDED_MAX    64u
 #define SERIES_UNSTORED "kith/unstored"
 #define SERIES_CLOCK    "kith/clock_off"
 #define SERIES_MESH     "kith/mesh_out"
+#define SERIES_NETWORK  "kith/network_out"
+#define SERIES_TAKEN    "kith/ports_taken"
 #define SERIES_AUDIT    "kith/audit_unwritten"
 #define SERIES_INGRESS  "kith/ingress_certificate_bad"
 
@@ -257,6 +259,8 @@ const struct figure *facts_now(const struct facts *f, const struct context *c, c
     tell(&g, SERIES_UNSTORED, ONE * state_behind(t->state), FIGURE_UNIT_COUNT);
     tell(&g, SERIES_CLOCK, (uint64_t)(off_us < 0 ? -off_us : off_us), FIGURE_UNIT_MS);
     tell(&g, SERIES_MESH, f->mesh_out ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_NETWORK, f->network_out ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_TAKEN, (uint64_t)ONE * f->ports_taken, FIGURE_UNIT_COUNT);
     tell(&g, SERIES_INGRESS, f->ingress_bad ? ONE : 0, FIGURE_UNIT_COUNT);
     tell(&g, SERIES_AUDIT, c->audit->failing ? ONE : 0, FIGURE_UNIT_COUNT);
     tell_breaks(&g, c, t);

@@ -14,9 +14,11 @@ struct facts { /* a zeroed one is valid and empty */
     struct arena mem;
     struct figure *measured;
     uint32_t measured_n, room;
-    kith_time at_us;  /* when they were; 0: never */
-    bool mesh_out;    /* this host has services in the mesh, and nobody is reached by it */
-    bool ingress_bad; /* its certificates for the outside cannot be used */
+    kith_time at_us;      /* when they were; 0: never */
+    bool mesh_out;        /* this host has services in the mesh, and nobody is reached by it */
+    bool network_out;     /* private networks do not work on this host */
+    uint32_t ports_taken; /* published ports that other programs have here */
+    bool ingress_bad;     /* its certificates for the outside cannot be used */
 };
 
 void facts_deinit(struct facts *f);

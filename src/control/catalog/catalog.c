@@ -264,6 +264,8 @@ static void take_rows(struct catalog *c, struct service *s, const struct service
     s->job = spec && spec->job.kind != JOB_KIND_NONE;
     c->scaled += (uint32_t)(spec && spec->scale.max) - (uint32_t)s->scaled;
     s->scaled = spec && spec->scale.max;
+    if (spec && spec->network.mode == NETWORK_MODE_PRIVATE)
+        s->networked = c->networked = true;
     s->stirred = 0; /* it may have another name now */
     s->stated =
         spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};

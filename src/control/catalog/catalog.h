@@ -48,14 +48,15 @@ struct service {
     /* Of its instances, by their rows alone: those that are well, or were until they ended; and those that run, but for
      * one in each slot. So what asks for more than there are of them need not look at thousands. */
     uint32_t proven, spare;
-    bool known : 1;   /* it has a row; else only others' rows speak of it */
-    bool unread : 1;  /* its row is of a later version: what there is of it is left alone */
-    bool counted : 1; /* it has a count row */
-    bool decided : 1; /* about that version, see trial.h */
-    bool job : 1;     /* it runs at its times, see runs.h */
-    bool scaled : 1;  /* it has `scale:` */
-    bool touched : 1; /* something about it changed since place.h last looked */
-    uint8_t decides;  /* whether this peer does, see place.h; 0: not known */
+    bool known : 1;     /* it has a row; else only others' rows speak of it */
+    bool unread : 1;    /* its row is of a later version: what there is of it is left alone */
+    bool counted : 1;   /* it has a count row */
+    bool decided : 1;   /* about that version, see trial.h */
+    bool job : 1;       /* it runs at its times, see runs.h */
+    bool scaled : 1;    /* it has `scale:` */
+    bool networked : 1; /* it has a private network, or had one; control/network clears it */
+    bool touched : 1;   /* something about it changed since place.h last looked */
+    uint8_t decides;    /* whether this peer does, see place.h; 0: not known */
     uint64_t
         stirred; /* the round of lookup_changes.h that hears of it already, plus one; 0: none */
     struct content *contents[2]; /* references: of its row and of its specification's, or NULL */
@@ -94,6 +95,7 @@ struct catalog {
     struct sorted_list services; /* by id; see SERVICES_FOREACH */
     struct ulid_index by_id;
     uint32_t known, scaled;     /* of them */
+    bool networked;             /* one of them may be */
     struct sorted_list touched; /* services, by id */
     struct sorted_list names;   /* the contents of their rows, by name; see NAMES_FOREACH */
     struct sorted_list renamed; /* those of them whose service has had several */

@@ -13,7 +13,7 @@ static bool at_its_host(const struct catalog *c, const struct instance *i,
 {
     const struct member *m = members_get(c->members, instance_node(i));
 
-    return !m || !m->row || !m->row->host.len || !says->addr.len ||
+    return !m || !m->row || !m->row->host.len || !says->addr.len || says->network.address ||
            bytes_equal(m->row->host, says->addr);
 }
 

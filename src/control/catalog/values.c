@@ -4,6 +4,7 @@
 #include "base/variables.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/slot_addresses.h"
+#include "network/network_range.h"
 #include "state/hash.h"
 
 /* Writes one endpoint. */
@@ -70,9 +71,13 @@ static const struct service_spec *spec_of(const struct catalog *c, struct bytes 
 static void add_mesh(struct buf *out, const struct values *v, struct bytes service)
 {
     const struct service_spec *spec = spec_of(v->catalog, service);
+    uint16_t number =
+        spec ? mesh_number_for(v->mesh, spec, v->service) : mesh_number(v->mesh, service);
 
-    mesh_address_print(out, spec ? mesh_number_for(v->mesh, spec, v->service)
-                                 : mesh_number(v->mesh, service));
+    if (v->mesh_at && number)
+        buf_printf(out, "%s:%u", ipv4_text(v->mesh_at).s, number);
+    else
+        mesh_address_print(out, number);
 }
 
 static void add_token(struct buf *out, const struct values *v)

@@ -18,6 +18,8 @@
 #define VALUES_ABSENT (30 * KITH_SEC)
 
 struct values {
+    uint32_t
+        mesh_at; /* a container with a private address reaches the mesh there; 0: on loopback */
     const struct catalog *catalog;
     struct mesh_addresses *mesh;
     const struct key32 *bus;          /* bus_keys_derive() */

@@ -12,6 +12,7 @@
 #include "control/commands/stay.h"
 #include "control/commands/undo.h"
 #include "control/commands/vet.h"
+#include "control/commands/vet_network.h"
 #include "control/commands/vet_secrets.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
@@ -135,6 +136,7 @@ static void carry_out_apply(struct draft *r, const struct apply *request)
 
     if (may_have_names(r, request) &&
         vet_apply(&r->control->context.catalog, request, r->services, &why) &&
+        vet_listeners(&r->control->context.catalog, r->turn->state, request, &why) &&
         vet_secrets(r->turn->state, request, &why)) {
         apply_all(r, request);
         warn_of_references(r, request);

@@ -257,6 +257,7 @@ void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, 
     walk(&s, TABLE_ID_COUNT, look_at_part);
     walk(&s, TABLE_ID_PLACEMENT, look_at_part);
     walk(&s, TABLE_ID_TRIAL, look_at_part);
+    walk(&s, TABLE_ID_SERVICE_ADDRESS, look_at_part);
     mem_free(s.kept);
     arena_deinit(&s.mem);
 }

@@ -9,6 +9,7 @@
 #include "control/catalog/spec_fields.h"
 #include "control/commands/vet_affinity.h"
 #include "control/commands/vet_mesh.h"
+#include "control/commands/vet_network.h"
 #include "graph/cycles.h"
 #include "graph/graph_query.h"
 #include "wire/container_rules.h"
@@ -427,7 +428,7 @@ bool vet_apply(const struct catalog *c, const struct apply *request, const struc
             return bad(err, spec->name, VET_BECOMES_JOB);
         if (!vet_level(c, spec, err) || !vet_spec(spec, err))
             return false;
-        if (!vet_mesh(c, request, spec, &err->text)) {
+        if (!vet_mesh(c, request, spec, &err->text) || !vet_network(c, request, spec, &err->text)) {
             err->service = spec->name;
             return false;
         }

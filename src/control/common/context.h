@@ -17,6 +17,7 @@
 #include "pki/keys.h"
 
 struct audit;
+struct network;
 
 /* Instances that ended by themselves since healing last looked: they may be up again by then. */
 #define ENDS_MAX 64u
@@ -30,6 +31,7 @@ struct context {
     struct catalog catalog;
     struct audit *audit;         /* who did what at this host (audit/audit.h) */
     struct mesh_addresses *mesh; /* at which services are reached here */
+    struct network *network;     /* this host's part in the private networks (network/network.h) */
     struct key32 bus;            /* bus_keys_derive(), of this ring's secret; zero: not known yet */
     bool mesh_asked; /* something waits for one: whether the mesh is used is to be looked at now */
     struct rolebook rolebook;  /* who may do what */

@@ -7,6 +7,7 @@
 void hostaddr_start(struct hostaddr *h, const struct event_start *start)
 {
     h->reach = bytes_to_str(start->host);
+    h->name = bytes_to_str(start->hostname);
     h->interfaces_n = start->interfaces_n;
     h->interfaces = mem_alloc((start->interfaces_n + 1) * sizeof(*h->interfaces));
     for (uint32_t i = 0; i < start->interfaces_n; i++) {
@@ -24,6 +25,7 @@ void hostaddr_deinit(struct hostaddr *h)
         mem_free((void *)(uintptr_t)h->interfaces[i].data);
     mem_free(h->interfaces);
     mem_free(h->reach);
+    mem_free(h->name);
     mem_free(h->bind);
     *h = (struct hostaddr){0};
 }

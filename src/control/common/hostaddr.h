@@ -11,6 +11,7 @@
 struct hostaddr {
     char *reach; /* others are told so */
     char *bind;  /* ${addr}; may be a wildcard */
+    char *name;  /* of the machine; may be empty */
     struct bytes *interfaces;
     uint32_t interfaces_n;
 };

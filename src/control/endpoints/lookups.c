@@ -113,6 +113,7 @@ static uint32_t add_instance(const struct endpoint_set *ep, const struct context
 
     one.instance = *instance_id(i);
     one.version = *instance_spec(i);
+    one.tunneled = says->network.address != 0;
     one.addr = says->addr;
     if (says->fence && service_spec(&c->catalog, i->service))
         add_fence(&one, service_spec(&c->catalog, i->service), says->fence, mem);

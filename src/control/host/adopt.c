@@ -4,6 +4,7 @@
 
 #include "control/catalog/versions.h"
 #include "control/host/app_token.h"
+#include "control/host/attaching.h"
 #include "control/host/checking.h"
 #include "control/host/launch.h"
 #include "control/host/lifecycle.h"
@@ -40,7 +41,7 @@ static void go_on(struct locals *locals, struct context *c, struct turn *t, stru
     i->pid = found->pid;
     i->started_ms = found->started_ms;
     local_set_ports(i, found->ports, found->ports_n);
-    for (uint32_t k = 0; k < i->ports_n; k++)
+    for (uint32_t k = 0; k < i->ports_n && !attaching_has_namespace(i->spec); k++)
         (void)ports_hold(&locals->ports, i->ports[k].port, &i->id, t->now_us);
     local_set_waits(i, says->waits, says->waits_n);
     checking_resume(i, t->now_us);

@@ -313,6 +313,7 @@ static void ask(struct context *c, struct turn *t, struct local *i, struct healt
     struct arena mem = {0};
     struct values v = {.catalog = &c->catalog,
                        .mesh = c->mesh,
+                       .mesh_at = launch_values(c, i).mesh_at,
                        .service = i->spec->name,
                        .addr = rebind_given(c, i),
                        .ports = i->ports,

@@ -38,7 +38,7 @@ bool draining_helps(const struct context *c, const struct local *i)
     const struct service *s = catalog_get(&c->catalog, &i->service);
     struct instance *other;
 
-    if (!s || !service_active(&c->catalog, s) || c->halting || !i->ports_n ||
+    if (!s || !service_active(&c->catalog, s) || c->halting || (!i->ports_n && !i->network.group) ||
         i->state != INSTANCE_STATE_RUNNING || i->yield.shown || is_outdated(c, i))
         return false;
     INSTANCES_FOREACH (other, service_instances(s)) {

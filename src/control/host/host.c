@@ -2,6 +2,7 @@
 
 #include "base/plant.h"
 #include "control/host/admission.h"
+#include "control/host/attaching.h"
 #include "control/host/disk_limit.h"
 #include "control/host/displacing.h"
 #include "control/host/exits.h"
@@ -202,6 +203,8 @@ static void try_start(struct place *place, struct locals *locals, struct context
     if (!i->spec || !host_needs_are_there(c, t, i, at_us) || mesh_use_awaits(c, t, i, at_us))
         return;
     if (unsealing_awaits(c, t, i) || refuse_beside(locals, c, t, i))
+        return;
+    if (attaching_awaits(locals, c, t, i))
         return;
     if (neighbour(locals, i)) {
         local_say(i, "waits until the former instance of its slot has ended");
@@ -410,6 +413,8 @@ static enum fate look_at(struct place *place, struct locals *locals, struct cont
     switch (is) {
     case FATE_RUN:
         yield_stay(c, t, i);
+        if (i->phase == PHASE_UP && (why = attaching_is_lost(locals, c, i)) != NULL)
+            lifecycle_stop(c, t, i, /* again= */ true, why);
         if (i->phase == PHASE_IDLE)
             run_idle(place, locals, c, t, i, at_us);
         else if (i->phase == PHASE_UP && !i->run_ms)

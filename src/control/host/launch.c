@@ -2,9 +2,12 @@
 
 #include "control/catalog/stopping.h"
 #include "control/catalog/values.h"
+#include "control/host/attaching.h"
 #include "control/host/lease.h"
 #include "control/host/lifecycle.h"
 #include "control/host/rebind.h"
+#include "control/network/attachment.h"
+#include "control/network/network.h"
 
 const struct bound_port *launch_port(const struct local *i, struct bytes name)
 {
@@ -22,6 +25,8 @@ static uint16_t choose_port(struct locals *locals, const struct turn *t, const s
     struct ports *ports = &locals->ports;
     const struct bound_port *former = launch_port(i, spec->name);
 
+    if (attaching_has_namespace(i->spec) && (spec->inside || spec->port))
+        return spec->inside ? spec->inside : spec->port;
     if (spec->port)
         return ports_hold(ports, spec->port, &i->id, t->now_us) ? spec->port : 0;
     if (former && former->port >= ports->low && former->port <= ports->high &&
@@ -57,6 +62,7 @@ struct values launch_values(const struct context *c, const struct local *i)
     return (struct values){
         .catalog = &c->catalog,
         .mesh = c->mesh,
+        .mesh_at = i->network.address ? range_mesh(c->network->range) : 0,
         .bus = &c->bus,
         .place = &c->place,
         .token_key = &c->token_key,
@@ -107,7 +113,7 @@ void launch_resolve(struct context *c, struct local *i)
     uint32_t listens_n = 0;
 
     for (uint32_t k = 0; k < spec->ports_n && k < i->ports_n; k++) {
-        if (spec->ports[k].inside)
+        if (spec->ports[k].inside && !attaching_has_namespace(spec))
             listens[listens_n++] = (struct port_map){spec->ports[k].inside, i->ports[k].port};
     }
     slot_print(&slot, &i->slot);
@@ -126,8 +132,12 @@ void launch_resolve(struct context *c, struct local *i)
         .before_stop = launch_hook(&v, &spec->before_stop, &i->run_mem),
         .container = spec->container,
         .artifact = spec->artifact,
+        .network = attaching_start(c, i),
     };
     i->run.container.in_stack = spec->stack.name.len > 0;
+    if (attaching_has_namespace(spec) && !spec->container.hostname.len)
+        i->run.container.hostname =
+            attachment_hostname(i->network.joined_pid ? &i->network.joined : &i->id, &i->run_mem);
     i->run.container.hosts_n = 0; /* a file: rendering.h */
     i->run.container.listens = listens;
     i->run.container.listens_n = listens_n;

@@ -5,6 +5,7 @@
 #include "control/catalog/stopping.h"
 #include "control/host/admission.h"
 #include "control/host/app_token.h"
+#include "control/host/attaching.h"
 #include "control/host/checking.h"
 #include "control/host/draining.h"
 #include "control/host/exits.h"
@@ -104,7 +105,8 @@ void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, s
 {
     if (!admission_devices(locals, c, i) || !launch_choose_ports(locals, t, i))
         lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
-    else if (i->ports_n && !PLANTED(PLANT_PORT_TWICE)) /* trying it would catch that one */
+    else if (i->ports_n && !attaching_has_namespace(i->spec) &&
+             !PLANTED(PLANT_PORT_TWICE)) /* trying it would catch that one */
         claim(c, t, i);
     else
         start(c, t, i);

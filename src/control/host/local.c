@@ -4,6 +4,7 @@
 #include "control/host/app_token.h"
 
 #include "base/mem.h"
+#include "control/host/attaching.h"
 #include "control/host/rebind.h"
 #include "control/placement/hold.h"
 #include "wire/text.h"
@@ -39,6 +40,7 @@ void local_free(struct locals *l, struct local *i)
     ports_release(&l->ports, &i->id);
     arena_deinit(&i->spec_mem);
     arena_deinit(&i->ports_mem);
+    arena_deinit(&i->network_mem);
     arena_deinit(&i->run_mem);
     arena_deinit(&i->waits_mem);
     buf_deinit(&i->reason);
@@ -126,6 +128,7 @@ void local_load(struct local *i, const struct instance *row, const struct state 
     i->data = r->data;
     i->devices = r->devices;
     i->lease.fence = r->fence;
+    attaching_load(i, &r->network);
     local_say(i, BYTES_FMT, BYTES_ARG(r->reason));
     arena_deinit(&mem);
 }
@@ -217,6 +220,7 @@ static void encode(struct buf *out, const struct context *c, const struct local 
         .fence = i->lease.fence,
         .awaits = i->lease.awaits,
         .unreached = i->unreached,
+        .network = i->network,
     };
 
     instance_row_encode(out, &row);

@@ -10,6 +10,7 @@
 #include "control/host/ports.h"
 #include "control/host/restart.h"
 #include "control/host/uptime.h"
+#include "network/network_range.h"
 #include "state/turn.h"
 
 struct context;
@@ -120,10 +121,15 @@ struct local {
     uint64_t values_hash;
     uint64_t files_hash; /* of what its files name, as its host's shell was told; */
     bool files_told;     /* false: not by this daemon */
+    uint64_t names_hash; /* likewise, of the private names in its /etc/hosts */
     uint64_t restart_stamp;
     const struct bound_port *ports; /* in ports_mem */
     uint32_t ports_n;
     char *former; /* the address that its process was given; NULL: the host's present one */
+    struct network_attachment network; /* in network_mem; see attaching.h */
+    struct arena network_mem;
+    struct ipv4_text address; /* of that; empty: it has the host's */
+    uint64_t network_plan;    /* the first plan that contains it; 0: none yet */
     enum rebind rebind;
     struct arena ports_mem;
     struct effect_start run; /* argv and environment as resolved for the process; in run_mem */

@@ -3,6 +3,7 @@
 #include "control/common/context.h"
 #include "control/endpoints/endpoint_set.h"
 #include "control/endpoints/lookups_mesh.h"
+#include "control/network/network.h"
 
 #include <string.h>
 
@@ -45,7 +46,7 @@ void mesh_use_look(struct endpoint_set *ep, const struct context *c, const struc
 
     if (!name.len && !relays) /* no service has an address */
         return;
-    bool used = l->ingress || relays || is_used(c, locals);
+    bool used = l->ingress || relays || c->network->uses_mesh || is_used(c, locals);
 
     if (used)
         l->mesh_us = now_us;

@@ -28,7 +28,8 @@ static void ask(struct context *c, struct turn *t, struct local *i)
 void rebind_take_up(struct context *c, struct turn *t, struct local *i,
                     const struct instance_row *says)
 {
-    if (is_present(c, says) || !values_name_address(i->spec))
+    if (i->network.address || i->spec->network.mode == NETWORK_MODE_NONE || is_present(c, says) ||
+        !values_name_address(i->spec))
         return;
     i->former = bytes_to_str(says->bound.len ? says->bound : says->addr);
     i->rebind = REBIND_BEHIND;
@@ -69,16 +70,24 @@ void rebind_begin(struct local *i)
 
 struct bytes rebind_given(const struct context *c, const struct local *i)
 {
+    if (i->network.address)
+        return bytes_str(i->address.s);
+    if (i->spec && i->spec->network.mode == NETWORK_MODE_NONE)
+        return bytes_str("127.0.0.1");
     return bytes_str(i->former ? i->former : c->host.bind);
 }
 
 struct bytes rebind_here(const struct context *c, const struct local *i)
 {
+    if (i->network.address)
+        return bytes_str(i->address.s);
     return i->former ? bytes_str(i->former) : hostaddr_here(&c->host);
 }
 
 struct bytes rebind_told(const struct context *c, const struct local *i)
 {
+    if (i->network.address)
+        return bytes_str(i->address.s);
     return bytes_str(i->former ? i->former : c->host.reach);
 }
 

@@ -45,6 +45,7 @@ static void delete_parts(struct context *c, struct turn *t, struct bytes id)
     delete_rows(c, t, TABLE_ID_JOB, id);
     delete_rows(c, t, TABLE_ID_LEASE, id);
     delete_rows(c, t, TABLE_ID_TRIAL, id);
+    delete_rows(c, t, TABLE_ID_SERVICE_ADDRESS, id);
 }
 
 static void delete_name(struct context *c, struct turn *t, const struct ulid *id, struct bytes name)

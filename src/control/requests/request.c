@@ -31,6 +31,7 @@
 #include "control/requests/health_request.h"
 #include "control/requests/jobs.h"
 #include "control/requests/outlook.h"
+#include "control/requests/port_report.h"
 #include "control/requests/registry.h"
 #include "control/requests/rollout.h"
 #include "control/requests/why_not.h"
@@ -164,6 +165,10 @@ static bool receive_question(struct control *c, struct turn *t, const struct inc
     case WIRE_GET_DATA:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
             data_answer(&c->context, t, in);
+        return true;
+    case WIRE_GET_PORTS:
+        if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
+            port_report_answer(&c->context, t, in);
         return true;
     case WIRE_GET_JOBS:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))

@@ -285,6 +285,7 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
     struct spawned spawned;
     char **argv, **env;
     if (!(q->profile_ms ? exec_plan_profile(&plan, q->profile_ms, &argv, &env, mem)
+          : q->connect  ? exec_plan_connect(&plan, q->connect, &argv, &env, mem)
                         : exec_plan(&plan, &argv, &env, mem)))
         return "the instance does not run";
     x->is_terminal = q->rows > 0;
@@ -324,7 +325,8 @@ static struct session *open_session(struct execs *s, const struct effect_exec *e
                                     const struct exec *q, struct arena *mem)
 {
     struct session *x = find(s, &q->session);
-    const char *why = q->argv_n == 0 && q->profile_ms == 0 ? "that program has ended"
+    const char *why = q->argv_n == 0 && q->profile_ms == 0 && q->connect == 0
+                          ? "that program has ended"
                       : count(s) >= EXECS_MAX ? "too many programs are run here by hand"
                                               : NULL;
     if (x != NULL)

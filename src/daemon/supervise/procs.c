@@ -148,6 +148,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     *ret = (struct run_intent){.instance = e->instance, .service = e->service, .slot = e->slot};
     ret->data_dir = bytes_str(dir);
     ret->container = e->container;
+    ret->network = e->network;
     ret->image_bytes = p->image_bytes;
     ret->user =
         e->user.len > 0 || e->container.image.len > 0 ? e->user : bytes_str(p->default_user);

@@ -140,6 +140,12 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
         past_edges_row_encode(out, &(struct past_edges_row){.changes = &change, .changes_n = 1});
         break;
     }
+    case TABLE_ID_NETWORK:
+        network_row_encode(out, &(struct network_row){.claimed_ms = n});
+        break;
+    case TABLE_ID_SERVICE_ADDRESS:
+        service_address_row_encode(out, &(struct service_address_row){.claimed_ms = n});
+        break;
     case TABLE_ID_TRIAL:
         trial_row_encode(out, &(struct trial_row){.about = n});
         break;
@@ -268,6 +274,8 @@ static size_t key_bytes(enum table_id table)
         return 48;
     if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL ||
         table == TABLE_ID_PAST_EDGES || table == TABLE_ID_ROTATED)
+        return 16;
+    if (table == TABLE_ID_NETWORK || table == TABLE_ID_SERVICE_ADDRESS)
         return 16;
     if (table == TABLE_ID_SEALING_KEY)
         return 65;

@@ -1,0 +1,237 @@
+#include "api/dns/containers.h"
+
+#include "base/mem.h"
+#include "network/network_names.h"
+#include "network/network_range.h"
+#include "os/listen.h"
+#include "runtime/resolv_conf.h"
+
+#include <arpa/inet.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+#define HOST_SERVERS_US (1 * KITH_SEC) /* /etc/resolv.conf is read at most so often */
+
+struct dns_containers {
+    pthread_mutex_t lock;     /* of: */
+    struct network_plan plan; /* in mem */
+    struct arena mem;
+    bool follow_host;
+    struct forward_servers host_servers;
+    kith_time read_us;
+};
+
+struct dns_containers *dns_containers_new(bool follow_host)
+{
+    struct dns_containers *c = mem_alloc(sizeof(*c));
+
+    pthread_mutex_init(&c->lock, NULL);
+    c->follow_host = follow_host;
+    return c;
+}
+
+void dns_containers_free(struct dns_containers *c)
+{
+    if (!c)
+        return;
+    pthread_mutex_destroy(&c->lock);
+    arena_deinit(&c->mem);
+    mem_free(c);
+}
+
+void dns_containers_update(struct dns_containers *c, const struct network_plan *plan)
+{
+    struct network_plan part = {.range = plan->range,
+                                .containers = plan->containers,
+                                .containers_n = plan->containers_n,
+                                .names = plan->names,
+                                .names_n = plan->names_n};
+
+    pthread_mutex_lock(&c->lock);
+    arena_reset(&c->mem);
+    network_plan_copy(&c->mem, &c->plan, &part);
+    pthread_mutex_unlock(&c->lock);
+}
+
+/* ---- where other names are forwarded ---- */
+
+static void add_server(struct forward_servers *servers, struct bytes address)
+{
+    struct forward_server *one = &servers->list[servers->n];
+    char text[INET6_ADDRSTRLEN + sizeof("[]:53")];
+
+    if (servers->n == FORWARD_SERVERS_MAX || address.len >= INET6_ADDRSTRLEN)
+        return;
+    snprintf(text, sizeof(text),
+             memchr(address.data, ':', address.len) ? "[" BYTES_FMT "]:53" : BYTES_FMT ":53",
+             BYTES_ARG(address));
+    servers->n += listen_parse(text, &one->addr, &one->len) == 0;
+}
+
+static void read_host_servers(struct dns_containers *c, kith_time now_us)
+{
+    struct arena mem = {0};
+    struct buf text = {0};
+    const struct bytes *words;
+
+    resolv_conf_read(&text);
+    uint32_t n = resolv_conf_words(buf_bytes(&text), "nameserver", &words, &mem);
+
+    c->host_servers.n = 0;
+    for (uint32_t i = 0; i < n; i++)
+        add_server(&c->host_servers, words[i]);
+    c->read_us = now_us;
+    buf_deinit(&text);
+    arena_deinit(&mem);
+}
+
+/* kithd asks in the container's place, so it must not reach further: loopback is the container itself, and a private
+ * address has to be on one of its networks. False: it has no server. */
+static bool choose_servers(struct dns_containers *c, const struct plan_container *asker,
+                           struct dns_query *query)
+{
+    for (uint32_t i = 0; i < asker->dns_n; i++) {
+        uint32_t address = 0;
+        bool four = ipv4_parse(&address, asker->dns[i]);
+
+        if (four && (ipv4_is_loopback(address) || !address))
+            add_server(&query->servers, bytes_str(ipv4_text(asker->address).s));
+        else if (four ? !range_has(c->plan.range, address) ||
+                            network_names_reverse(&c->plan, asker, address).len
+                      : asker->dns[i].len && asker->dns[i].data[0] != ':' &&
+                            asker->dns[i].data[0] != '0') /* not ::1 or ::ffff:a.b.c.d */
+            add_server(&query->servers, asker->dns[i]);
+    }
+    if (asker->dns_n || !c->follow_host)
+        return !asker->dns_n || query->servers.n;
+    if (!c->read_us || query->now_us >= c->read_us + HOST_SERVERS_US)
+        read_host_servers(c, query->now_us);
+    query->servers = c->host_servers;
+    return true;
+}
+
+/* ---- names ---- */
+
+static struct bytes dotted(char text[DNS_NAME_MAX], const struct question *q)
+{
+    size_t len = q->name_len > 1 ? q->name_len - 2u : 0;
+
+    memcpy(text, q->lower + 1, len);
+    for (unsigned i = 1; i < q->labels; i++)
+        text[q->at[i] - 1] = '.';
+    return bytes_of(text, len);
+}
+
+static bool strip(struct bytes *name, const char *suffix)
+{
+    size_t len = strlen(suffix);
+
+    if (name->len <= len || memcmp(name->data + name->len - len, suffix, len) != 0)
+        return false;
+    name->len -= len;
+    return true;
+}
+
+static bool find_reverse(const struct network_plan *plan, const struct plan_container *asker,
+                         const struct question *q, struct bytes name, struct answers_draft *draft,
+                         enum dns_rcode *ret)
+{
+    uint8_t label[DNS_LABEL_MAX + 2] = {0};
+    uint32_t reversed;
+
+    if (!ipv4_parse(&reversed, name) || !range_has(plan->range, __builtin_bswap32(reversed)))
+        return false;
+    struct bytes host = network_names_reverse(plan, asker, __builtin_bswap32(reversed));
+
+    *ret = host.len ? DNS_NOERROR : DNS_NXDOMAIN;
+    if (host.len && host.len <= DNS_LABEL_MAX && q->type == DNS_PTR) {
+        label[0] = (uint8_t)host.len;
+        memcpy(label + 1, host.data, host.len);
+        (void)answers_add_name(draft, DNS_PTR, bytes_of(label, host.len + 2));
+    }
+    return true;
+}
+
+/* False: it is no private name. Other types than A get no records: NXDOMAIN would hide the name from musl. */
+static bool find(const struct network_plan *plan, const struct plan_container *asker,
+                 const struct question *q, struct answers_draft *draft, enum dns_rcode *ret)
+{
+    char text[DNS_NAME_MAX];
+    struct bytes name = dotted(text, q);
+
+    if (strip(&name, ".in-addr.arpa"))
+        return find_reverse(plan, asker, q, name, draft, ret);
+    bool ours = strip(&name, "." NAMES_DOMAIN);
+    struct name_span found = network_names_find(plan, asker, name);
+
+    for (uint32_t i = 0; i < found.n && (q->type == DNS_A || q->type == DNS_ANY); i++) {
+        uint32_t address = htonl(network_names_address(asker, &found.names[i]));
+
+        (void)answers_add_address(draft, AF_INET, &address);
+    }
+    *ret = found.n ? DNS_NOERROR : DNS_NXDOMAIN;
+    return found.n || ours;
+}
+
+/* 0: it is not about a private name. */
+static size_t answer_private(const struct network_plan *plan, const struct plan_container *asker,
+                             const struct dns_query *query, uint8_t *out)
+{
+    struct answer_how how = {.flags = DNS_AA | DNS_RA, .ede = -1, .ttl_max_s = UINT32_MAX};
+    struct question q;
+
+    if (question_read(&q, query->message.data, query->message.len) != 0 || q.version ||
+        q.class != DNS_IN)
+        return 0;
+    struct answers_draft *draft = answers_begin(CONTAINERS_TTL_S);
+    bool found = find(plan, asker, &q, draft, &how.rcode);
+    struct answers *answers = answers_end(draft, /* ordered= */ false);
+
+    how.room = query->tcp ? DNS_MESSAGE : q.room;
+    answers->turn = answers->records_n ? q.id % answers->records_n : 0;
+    size_t len = found ? answers_write(out, &q, answers, &how) : 0;
+
+    mem_free(answers);
+    return len;
+}
+
+static enum respond_verdict answer(struct dns_containers *c, struct responder *others,
+                                   struct dns_query *query, uint8_t *out, size_t *ret_len)
+{
+    struct bytes m = query->message;
+    struct sockaddr_in from;
+
+    memcpy(&from, query->from, sizeof(from));
+    const struct plan_container *asker =
+        network_names_container(&c->plan, ntohl(from.sin_addr.s_addr));
+
+    if (!asker)
+        return RESPOND_NOTHING;
+    *ret_len = answer_private(&c->plan, asker, query, out);
+    if (*ret_len)
+        return RESPOND_ANSWER;
+    enum respond_verdict verdict =
+        responder_answer(others, m.data, m.len, query->tcp, out, ret_len);
+
+    if ((verdict != RESPOND_FORWARD && verdict != RESPOND_RESOLVE) ||
+        (!asker->internal && choose_servers(c, asker, query)))
+        return verdict;
+    if (verdict == RESPOND_FORWARD)
+        *ret_len = responder_fail(others, m.data, m.len, out);
+    return RESPOND_ANSWER;
+}
+
+enum respond_verdict dns_containers_answer(struct dns_containers *c, struct responder *others,
+                                           struct dns_query *query, uint8_t *out, size_t *ret_len)
+{
+    query->servers.n = 0;
+    if (!c)
+        return responder_answer(others, query->message.data, query->message.len, query->tcp, out,
+                                ret_len);
+    pthread_mutex_lock(&c->lock);
+    enum respond_verdict verdict = answer(c, others, query, out, ret_len);
+
+    pthread_mutex_unlock(&c->lock);
+    return verdict;
+}

@@ -1,0 +1,246 @@
+#include "daemon/network/conntrack.h"
+
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+
+#include "base/arena.h"
+#include "network/network_names.h"
+#include "network/network_range.h"
+#include "runtime/netlink.h"
+
+#include <fcntl.h>
+#include <linux/inet_diag.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+#include <linux/sock_diag.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define CONNTRACK(message) (NFNL_SUBSYS_CTNETLINK << 8 | (message))
+
+struct flow {
+    struct flow *next;
+    struct bytes tuple;             /* the original direction, as the kernel wrote it */
+    uint32_t client, asked, server; /* `server` answers for the address `asked` */
+    uint16_t client_port, asked_port;
+    uint8_t protocol;
+    bool translated, answered, established;
+};
+
+struct addresses {
+    uint32_t *list;
+    uint32_t n;
+};
+
+struct sweep {
+    const struct network_plan *plan;
+    struct addresses backends;
+    struct flow *stale;
+    struct arena mem;
+};
+
+static struct addresses backends_of(const struct network_plan *plan, struct arena *mem)
+{
+    struct addresses all = {0};
+    size_t most = 0;
+
+    for (uint32_t i = 0; i < plan->services_n; i++)
+        most += plan->services[i].backends_n;
+    for (uint32_t i = 0; i < plan->ports_n; i++)
+        most += plan->ports[i].backends_n;
+    all.list = arena_array(mem, most, sizeof *all.list);
+    for (uint32_t i = 0; i < plan->services_n; i++)
+        for (uint32_t k = 0; k < plan->services[i].backends_n; k++)
+            all.list[all.n++] = plan->services[i].backends[k];
+    for (uint32_t i = 0; i < plan->ports_n; i++)
+        for (uint32_t k = 0; k < plan->ports[i].backends_n; k++)
+            all.list[all.n++] = plan->ports[i].backends[k];
+    ipv4_sort(all.list, all.n);
+    return all;
+}
+
+static int compare_port(const void *key, const void *element)
+{
+    return host_port_compare(key, &((const struct plan_port *)element)->at);
+}
+
+static bool serves(const struct network_plan *plan, struct host_port at)
+{
+    const struct plan_port *found =
+        plan->ports_n ? bsearch(&at, plan->ports, plan->ports_n, sizeof *found, compare_port)
+                      : NULL;
+
+    return found != NULL && found->backends_n > 0;
+}
+
+bool conntrack_is_due(const struct network_plan *before, const struct network_plan *plan)
+{
+    struct arena mem = {0};
+    struct addresses had = backends_of(before, &mem), has = backends_of(plan, &mem);
+    bool due = !before->block;
+
+    for (uint32_t i = 0; i < had.n && !due; i++)
+        due = !ipv4_listed(has.list, has.n, had.list[i]);
+    for (uint32_t i = 0; i < before->running_n && !due; i++)
+        due = !ipv4_listed(plan->running, plan->running_n, before->running[i]);
+    for (uint32_t i = 0; i < plan->ports_n && !due; i++)
+        due = plan->ports[i].at.protocol == PORT_PROTOCOL_UDP && plan->ports[i].backends_n &&
+              !serves(before, plan->ports[i].at);
+    arena_deinit(&mem);
+    return due;
+}
+
+/* ---- entries ---- */
+
+static struct flow read_flow(struct bytes attributes)
+{
+    struct flow f = {.tuple = netlink_get(attributes, CTA_TUPLE_ORIG)};
+    struct bytes ip = netlink_get(f.tuple, CTA_TUPLE_IP),
+                 ports = netlink_get(f.tuple, CTA_TUPLE_PROTO);
+    struct bytes tcp = netlink_get(netlink_get(attributes, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
+    uint32_t status;
+    uint8_t state;
+
+    f.client = netlink_get_ipv4(ip, CTA_IP_V4_SRC);
+    f.asked = netlink_get_ipv4(ip, CTA_IP_V4_DST);
+    f.server = netlink_get_ipv4(netlink_get(netlink_get(attributes, CTA_TUPLE_REPLY), CTA_TUPLE_IP),
+                                CTA_IP_V4_SRC);
+    netlink_get_fixed(ports, CTA_PROTO_NUM, &f.protocol, sizeof f.protocol);
+    netlink_get_fixed(ports, CTA_PROTO_SRC_PORT, &f.client_port, sizeof f.client_port);
+    netlink_get_fixed(ports, CTA_PROTO_DST_PORT, &f.asked_port, sizeof f.asked_port);
+    netlink_get_fixed(attributes, CTA_STATUS, &status, sizeof status);
+    netlink_get_fixed(tcp, CTA_PROTOINFO_TCP_STATE, &state, sizeof state);
+    f.client_port = ntohs(f.client_port);
+    f.asked_port = ntohs(f.asked_port);
+    f.translated = ntohl(status) & IPS_DST_NAT;
+    f.answered = ntohl(status) & IPS_SEEN_REPLY;
+    f.established = state == TCP_CONNTRACK_ESTABLISHED;
+    return f;
+}
+
+static bool is_stale(const struct sweep *s, const struct flow *f)
+{
+    const struct network_plan *p = s->plan;
+    bool tcp = f->protocol == IPPROTO_TCP;
+
+    if (tcp && f->answered && !f->established)
+        return false; /* it is being closed, and its last data may be unread */
+    if (range_is_container(p->range, f->client) &&
+        !ipv4_listed(p->running, p->running_n, f->client) &&
+        !ipv4_listed(p->pending, p->pending_n, f->client))
+        return true;
+    if (range_is_container(p->range, f->server))
+        return !ipv4_listed(p->running, p->running_n, f->server) ||
+               (f->translated && !f->established &&
+                !ipv4_listed(s->backends.list, s->backends.n, f->server));
+    return f->protocol == IPPROTO_UDP && !f->translated && !f->answered &&
+           (serves(p, (struct host_port){0, PORT_PROTOCOL_UDP, f->asked_port}) ||
+            serves(p, (struct host_port){f->asked, PORT_PROTOCOL_UDP, f->asked_port}));
+}
+
+static void take_flow(void *arg, uint16_t type, struct bytes payload)
+{
+    struct sweep *s = arg;
+    struct nfgenmsg header;
+    struct flow f = read_flow(netlink_header(payload, &header, sizeof header));
+
+    (void)type;
+    if (!f.tuple.len || !is_stale(s, &f))
+        return;
+    f.tuple = arena_bytes(&s->mem, f.tuple);
+    f.next = s->stale;
+    s->stale = arena_alloc(&s->mem, sizeof f);
+    *s->stale = f;
+}
+
+/* ---- sockets ---- */
+
+static void take_socket(void *arg, uint16_t type, struct bytes payload)
+{
+    (void)type;
+    (void)netlink_header(payload, arg, sizeof(struct inet_diag_msg));
+}
+
+static void destroy_socket(struct netlink *diag, const struct flow *f)
+{
+    struct inet_diag_req_v2 request = {
+        .sdiag_family = AF_INET,
+        .sdiag_protocol = IPPROTO_TCP,
+        .id = {.idiag_sport = htons(f->client_port),
+               .idiag_dport = htons(f->asked_port),
+               .idiag_src = {htonl(f->client)},
+               .idiag_dst = {htonl(f->asked)},
+               .idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}}};
+    struct inet_diag_msg found = {0};
+
+    /* Without such a connection the kernel finds a listener on the client's port, which must stay. */
+    netlink_begin(diag, SOCK_DIAG_BY_FAMILY, 0, &request, sizeof request);
+    if (netlink_call(diag, take_socket, &found) != 0 || found.idiag_state != TCP_ESTABLISHED)
+        return;
+    request.id.idiag_cookie[0] = found.id.idiag_cookie[0];
+    request.id.idiag_cookie[1] = found.id.idiag_cookie[1];
+    netlink_begin(diag, SOCK_DESTROY, 0, &request, sizeof request);
+    (void)netlink_call(diag, /* visit= */ NULL, /* arg= */ NULL);
+}
+
+/* pid 0: in the host's namespace. */
+static bool open_diag(struct netlink *diag, uint32_t pid)
+{
+    char path[sizeof "/proc/4294967295/ns/net"];
+
+    if (!pid)
+        return netlink_open(diag, NETLINK_SOCK_DIAG, /* groups= */ 0) == 0;
+    snprintf(path, sizeof path, "/proc/%u/ns/net", pid);
+    int host = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+    int there = open(path, O_RDONLY | O_CLOEXEC);
+    bool entered = host >= 0 && there >= 0 && setns(there, CLONE_NEWNET) == 0;
+    bool opened = entered && netlink_open(diag, NETLINK_SOCK_DIAG, /* groups= */ 0) == 0;
+
+    if (entered && setns(host, CLONE_NEWNET) != 0)
+        abort(); /* this thread would configure a container instead of the host */
+    if (host >= 0)
+        close(host);
+    if (there >= 0)
+        close(there);
+    return opened;
+}
+
+static void abort_client(const struct network_plan *plan, const struct flow *f)
+{
+    const struct plan_container *client = network_names_container(plan, f->client);
+    struct netlink diag;
+
+    if (client != NULL ? !client->pid
+                       : f->client != block_gateway(plan->block) && !ipv4_is_loopback(f->client))
+        return;
+    if (!open_diag(&diag, client != NULL ? client->pid : 0))
+        return;
+    destroy_socket(&diag, f);
+    netlink_close(&diag);
+}
+
+void conntrack_sweep(const struct network_plan *plan)
+{
+    struct nfgenmsg header = {.nfgen_family = AF_INET};
+    struct sweep s = {.plan = plan};
+    struct netlink n;
+
+    if (netlink_open(&n, NETLINK_NETFILTER, /* groups= */ 0) != 0)
+        return;
+    s.backends = backends_of(plan, &s.mem);
+    netlink_begin(&n, CONNTRACK(IPCTNL_MSG_CT_GET), NLM_F_DUMP, &header, sizeof header);
+    (void)netlink_call(&n, take_flow, &s);
+    for (const struct flow *f = s.stale; f != NULL; f = f->next) {
+        netlink_begin(&n, CONNTRACK(IPCTNL_MSG_CT_DELETE), 0, &header, sizeof header);
+        netlink_put(&n, CTA_TUPLE_ORIG | NLA_F_NESTED, f->tuple.data, f->tuple.len);
+        (void)netlink_call(&n, /* visit= */ NULL, /* arg= */ NULL);
+        if (f->established)
+            abort_client(plan, f);
+    }
+    netlink_close(&n);
+    arena_deinit(&s.mem);
+}

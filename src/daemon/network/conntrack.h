@@ -1,0 +1,20 @@
+#ifndef KITH_DAEMON_CONNTRACK_H
+#define KITH_DAEMON_CONNTRACK_H
+/*
+ * Moves clients to another backend. A changed table affects only new connections, so this deletes connection tracking
+ * entries:
+ *
+ *   of UDP flows and unanswered TCP connects whose backend is not one any more; the next packet picks another
+ *   of UDP flows that began before their port was published
+ *   of everything from or to a container that has exited, or whose host is gone
+ *
+ * In the last case a client on this host may wait for an answer forever, so its socket is destroyed too. Established
+ * connections to a container that is only unhealthy, or whose kithd is down, are kept.
+ */
+#include "wire/gen/network.h"
+
+/* Whether the change from one plan to the next can leave such entries. */
+bool conntrack_is_due(const struct network_plan *before, const struct network_plan *plan);
+void conntrack_sweep(const struct network_plan *plan);
+
+#endif

@@ -1,0 +1,93 @@
+#include "daemon/network/held_ports.h"
+
+#include "base/mem.h"
+#include "network/network_range.h"
+#include "network/ruleset.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <unistd.h>
+
+struct held_port {
+    struct host_port at;
+    int fd;
+};
+
+/* A socket that does not listen, or -1 with errno. */
+static int hold(const struct host_port *at)
+{
+    struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(at->port), .sin_addr = {htonl(at->address)}};
+    bool tcp = at->protocol == PORT_PROTOCOL_TCP;
+    int fd = socket(AF_INET, (tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC, 0);
+
+    if (fd >= 0) /* listener_watch.h recognizes it by that */
+        setsockopt(fd, SOL_SOCKET, SO_MARK, &(int){RULESET_MARK}, sizeof(int));
+    if (fd < 0 || bind(fd, (struct sockaddr *)&address, sizeof address) == 0)
+        return fd;
+    /* Connections in TIME_WAIT of a program that has exited are no conflict. */
+    if (tcp && errno == EADDRINUSE &&
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
+        bind(fd, (struct sockaddr *)&address, sizeof address) == 0) {
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){0}, sizeof(int));
+        return fd;
+    }
+    int error = errno;
+
+    close(fd);
+    errno = error;
+    return -1;
+}
+
+/* First, because a port that moves to another address would conflict with itself. */
+static void release_unwanted(struct held_ports *h, const struct network_plan *plan)
+{
+    uint32_t k = 0, kept = 0;
+
+    for (uint32_t i = 0; i < h->count; i++) {
+        while (k < plan->ports_n && host_port_compare(&plan->ports[k].at, &h->items[i].at) < 0)
+            k++;
+        if (k < plan->ports_n && host_port_compare(&plan->ports[k].at, &h->items[i].at) == 0)
+            h->items[kept++] = h->items[i];
+        else
+            close(h->items[i].fd);
+    }
+    h->count = kept;
+}
+
+void held_ports_update(struct held_ports *h, struct network_plan *plan,
+                       struct network_status *status, struct arena *mem)
+{
+    struct held_port *items = mem_grow(NULL, plan->ports_n + 1, sizeof *items);
+    struct plan_port *served = arena_array(mem, plan->ports_n, sizeof *served);
+    struct host_port *taken = arena_array(mem, NETWORK_STATUS_TAKEN_MAX_ITEMS, sizeof *taken);
+    uint32_t had = 0, n = 0;
+
+    release_unwanted(h, plan);
+    status->taken = taken;
+    status->taken_n = 0;
+    for (uint32_t k = 0; k < plan->ports_n; k++) {
+        const struct host_port *at = &plan->ports[k].at;
+        bool has = had < h->count && host_port_compare(&h->items[had].at, at) == 0;
+        int fd = has ? h->items[had++].fd : hold(at);
+
+        if (fd >= 0) {
+            items[n] = (struct held_port){*at, fd};
+            served[n++] = plan->ports[k];
+        } else if (errno != EADDRNOTAVAIL && /* the address is another host's */
+                   status->taken_n < NETWORK_STATUS_TAKEN_MAX_ITEMS) {
+            taken[status->taken_n++] = *at;
+        }
+    }
+    mem_free(h->items);
+    *h = (struct held_ports){items, n};
+    plan->ports = served;
+    plan->ports_n = n;
+}
+
+void held_ports_deinit(struct held_ports *h)
+{
+    release_unwanted(h, &(struct network_plan){0});
+    mem_free(h->items);
+    *h = (struct held_ports){0};
+}

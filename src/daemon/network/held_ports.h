@@ -1,0 +1,23 @@
+#ifndef KITH_DAEMON_HELD_PORTS_H
+#define KITH_DAEMON_HELD_PORTS_H
+/*
+ * Binds the published ports of this host. nftables redirects a port whether or not a program listens on it. Binding
+ * finds the ports that another program has, which are left alone, and keeps other programs from taking the rest.
+ */
+#include "base/arena.h"
+#include "wire/gen/network.h"
+
+struct held_port;
+
+struct held_ports {          /* a zeroed one is valid and empty */
+    struct held_port *items; /* in the order of network_plan.ports */
+    uint32_t count;
+};
+
+/* Binds the ports of the plan and releases all others. Those that it cannot bind are removed from plan->ports, and
+ * listed in status->taken as far as they fit. Both lists are in mem. */
+void held_ports_update(struct held_ports *h, struct network_plan *plan,
+                       struct network_status *status, struct arena *mem);
+void held_ports_deinit(struct held_ports *h);
+
+#endif

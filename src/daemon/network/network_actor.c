@@ -1,0 +1,236 @@
+#include "daemon/network/network_actor.h"
+
+#include "daemon/actor_message.h"
+#include "daemon/network/conntrack.h"
+#include "daemon/network/firewall.h"
+#include "daemon/network/held_ports.h"
+#include "daemon/network/routing.h"
+#include "daemon/network/tunnel.h"
+#include "daemon/pollset.h"
+#include "network/network_range.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "wire/text.h"
+
+#include <unistd.h>
+
+#define ETHERNET_MTU 1500u /* larger uplinks count as this, because other hosts may not have them */
+
+struct network_actor {
+    const struct network_actor_config *config;
+    zsock_t *pipe;
+    struct arena mem;
+    struct job *job; /* has the newest plan; NULL: none yet */
+    struct network_plan
+        served; /* what the table has, without the ports that are taken; in served_mem */
+    struct arena served_mem;
+    struct buf reported; /* the last status, encoded */
+    struct routing routing;
+    struct firewall firewall;
+    struct tunnel tunnel;
+    struct held_ports ports;
+    bool review;          /* links and routes have to be checked */
+    struct buf collision; /* as of the last review */
+    uint32_t mtu;
+    kith_time due_us, admit_us;
+};
+
+static void remove_all(struct network_actor *a, const struct network_plan *plan)
+{
+    struct buf ignored = {0};
+
+    (void)a->config->serve_names(a->config->arg, plan, &ignored);
+    buf_deinit(&ignored);
+    held_ports_deinit(&a->ports);
+    a->served = (struct network_plan){0};
+    if (!a->routing.setup.block)
+        return;
+    routing_remove(&a->routing);
+    tunnel_forget(&a->tunnel);
+    firewall_remove(&a->firewall);
+}
+
+static void survey(struct network_actor *a, const struct network_plan *plan)
+{
+    uint32_t uplink;
+
+    buf_reset(&a->collision);
+    (void)routing_collides(&a->routing, plan->range, &uplink, &a->collision);
+    if (uplink <= 2 * TUNNEL_OVERHEAD || uplink > ETHERNET_MTU)
+        uplink = ETHERNET_MTU;
+    a->mtu = a->config->mtu ? a->config->mtu : uplink - TUNNEL_OVERHEAD;
+}
+
+/* The table comes first: nothing is forwarded before it filters. */
+static int apply_table(struct network_actor *a, const struct network_plan *plan, struct buf *why)
+{
+    const struct network_setup *setup = &a->routing.setup;
+
+    if (routing_record(&a->routing, plan, why) != 0)
+        return 1;
+    tunnel_prune(&a->tunnel, plan);
+    if (firewall_apply(&a->firewall, plan, setup->closed, setup->closed_n, why) != 0)
+        return 1;
+    if (conntrack_is_due(&a->served, plan))
+        conntrack_sweep(plan);
+    arena_reset(&a->served_mem);
+    network_plan_copy(&a->served_mem, &a->served, plan);
+    a->served.secret = (struct key32){{0}};
+    return 0;
+}
+
+static void set_up(struct network_actor *a, struct network_plan plan, struct network_status *status,
+                   struct buf *why, struct arena *mem)
+{
+    bool same = a->routing.setup.block == plan.block;
+
+    if (geteuid() != 0) {
+        buf_str(why, "kithd does not run as root; start it as root");
+        return;
+    }
+    a->review = a->review || !same;
+    if (a->review)
+        survey(a, &plan);
+    status->mtu = a->mtu;
+    if (same || !a->collision.len) { /* what runs is still served after a collision */
+        held_ports_update(&a->ports, &plan, status, mem);
+        if (apply_table(a, &plan, why) != 0 ||
+            (a->review && routing_apply(&a->routing, why) != 0) ||
+            a->config->serve_names(a->config->arg, &plan, why) != 0)
+            return;
+        if (a->firewall.iptables_changed)
+            firewall_admit(&a->firewall);
+        if (tunnel_apply(&a->tunnel, &a->routing.requests, &plan, a->mtu, why) != 0)
+            return;
+    }
+    buf_append(why, a->collision.data, a->collision.len);
+    a->review = false;
+}
+
+static void report(struct network_actor *a, const struct network_status *status)
+{
+    struct buf encoded = {0};
+
+    network_status_encode(&encoded, status);
+    if (!bytes_equal(buf_bytes(&encoded), buf_bytes(&a->reported))) {
+        struct report *r = report_new(EVENT_NETWORK);
+
+        network_status_copy(&r->mem, &r->event.network, status);
+        mail_send(a->pipe, r);
+    }
+    buf_deinit(&a->reported);
+    a->reported = encoded;
+}
+
+static void apply(struct network_actor *a)
+{
+    const struct network_plan *plan = &a->job->effects.items[0].network;
+    struct network_status status = {.number = plan->number};
+    struct arena mem = {0};
+    struct buf why = {0};
+
+    if (clock_now_us() >= a->admit_us) {
+        a->review = a->firewall.iptables_changed = true;
+        a->admit_us = clock_now_us() + NETWORK_ACTOR_REVIEW_US;
+    }
+    if (plan->block)
+        set_up(a, *plan, &status, &why, &mem);
+    else
+        remove_all(a, plan);
+    status.problem = wire_text_make(&mem, buf_bytes(&why), NETWORK_STATUS_PROBLEM_MAX);
+    report(a, &status);
+    a->due_us = why.len || status.taken_n ? clock_now_us() + NETWORK_ACTOR_RETRY_US
+                : plan->block             ? a->admit_us
+                                          : KITH_NEVER;
+    buf_deinit(&why);
+    arena_deinit(&mem);
+}
+
+static void take_jobs(struct network_actor *a, bool *ret_end)
+{
+    for (struct job *j; (j = mail_receive(a->pipe, ret_end)) != NULL;) {
+        if (a->job != NULL)
+            job_free(a->job);
+        a->job = j;
+        a->due_us = 0;
+    }
+}
+
+static void take_notices(struct network_actor *a, bool tables, bool routes)
+{
+    if (tables)
+        firewall_notice(&a->firewall);
+    if (routes) {
+        (void)netlink_notifications(&a->routing.watch, /* visit= */ NULL, /* arg= */ NULL);
+        a->review = true;
+    }
+    if (!a->served.block)
+        return;
+    if (tables && !a->firewall.intact)
+        a->due_us = 0;
+    else if (routes || (tables && a->firewall.iptables_changed))
+        a->due_us = kith_time_min(a->due_us, clock_now_us() + NETWORK_ACTOR_NOTICE_US);
+}
+
+static void serve(struct network_actor *a)
+{
+    struct pollset set;
+    struct pollset_item jobs = {0}, tables = {0}, routes = {0};
+    bool end = false;
+
+    pollset_init(&set);
+    pollset_add(&set, &jobs, zsock_resolve(a->pipe), /* tell= */ NULL, /* arg= */ NULL);
+    if (a->firewall.watch.fd >= 0)
+        pollset_add_fd(&set, &tables, a->firewall.watch.fd, /* tell= */ NULL, /* arg= */ NULL);
+    if (a->routing.watch.fd >= 0)
+        pollset_add_fd(&set, &routes, a->routing.watch.fd, /* tell= */ NULL, /* arg= */ NULL);
+    while (!end) {
+        pollset_wait(&set, a->due_us);
+        take_notices(a, pollset_ready(&tables) != 0, pollset_ready(&routes) != 0);
+        take_jobs(a, &end);
+        if (a->job != NULL && clock_now_us() >= a->due_us)
+            apply(a);
+        pollset_touch(&jobs); /* sending a report uses up the socket's edge */
+    }
+    pollset_remove(&routes);
+    pollset_remove(&tables);
+    pollset_remove(&jobs);
+    pollset_deinit(&set);
+}
+
+static void actor(zsock_t *pipe, void *arg)
+{
+    struct network_actor a = {.config = arg, .pipe = pipe, .due_us = KITH_NEVER};
+    const char *dir = arena_printf(&a.mem, "%s/network", a.config->data);
+    struct buf ignored = {0};
+
+    zsock_signal(pipe, 0);
+    routing_init(&a.routing, dir);
+    firewall_init(&a.firewall);
+    tunnel_init(&a.tunnel, dir, &a.config->node);
+    serve(&a);
+    (void)a.config->serve_names(a.config->arg, &(struct network_plan){0}, &ignored);
+    held_ports_deinit(&a.ports);
+    tunnel_deinit(&a.tunnel);
+    firewall_deinit(&a.firewall);
+    routing_deinit(&a.routing);
+    if (a.job != NULL)
+        job_free(a.job);
+    buf_deinit(&ignored);
+    buf_deinit(&a.collision);
+    buf_deinit(&a.reported);
+    arena_deinit(&a.served_mem);
+    arena_deinit(&a.mem);
+    mail_end(pipe);
+}
+
+zactor_t *network_actor_new(const struct network_actor_config *config)
+{
+    return zactor_new(actor, (void *)(uintptr_t)config);
+}
+
+void network_actor_leave(zactor_t *actor)
+{
+    if (actor != NULL)
+        mail_send(zactor_sock(actor), job_new(&(struct effect){.kind = EFFECT_NETWORK}));
+}

@@ -1,0 +1,38 @@
+#ifndef KITH_DAEMON_NETWORK_ACTOR_H
+#define KITH_DAEMON_NETWORK_ACTOR_H
+/*
+ * The thread that makes this host's kernel match the plan of the private networks. It exists from the first plan on.
+ * Of plans that queue up it applies only the newest. It repairs what other programs delete, and retries what failed.
+ *
+ * Everything stays in place when kithd exits, so containers keep their connections.
+ *
+ * Takes jobs (actor_message.h): EFFECT_NETWORK. Sends reports: EVENT_NETWORK, after each plan and when the result
+ * changes.
+ */
+#include "base/buf.h"
+#include "base/time.h"
+#include "base/ulid.h"
+#include "wire/gen/network.h"
+
+#include <czmq.h>
+
+#define NETWORK_ACTOR_NOTICE_US (200 * KITH_MS) /* after a change of links, routes or iptables */
+#define NETWORK_ACTOR_RETRY_US  (2 * KITH_SEC)
+#define NETWORK_ACTOR_REVIEW_US                                                                    \
+    (1 * KITH_MIN) /* legacy iptables and sysctls send no notifications */
+
+struct network_actor_config { /* used until the actor has ended */
+    const char *data;
+    struct ulid node;
+    uint32_t mtu; /* of containers and the tunnel; 0: derived from the uplink */
+    /* Serves the names of this plan by DNS, or stops for a plan without a block. Called in the actor's thread. 0, or 1
+     * with the cause in *why. */
+    int (*serve_names)(void *arg, const struct network_plan *plan, struct buf *why);
+    void *arg;
+};
+
+zactor_t *network_actor_new(const struct network_actor_config *config);
+/* The host leaves the cluster: removes everything before the actor ends. Fine with NULL. */
+void network_actor_leave(zactor_t *actor);
+
+#endif

@@ -1,0 +1,16 @@
+#ifndef KITH_DAEMON_NETWORK_TOOL_H
+#define KITH_DAEMON_NETWORK_TOOL_H
+/* Runs nft, iptables or wireguard-go, and waits for it. */
+#include "base/buf.h"
+
+#define NETWORK_TOOL_MISSING    (-1)
+#define NETWORK_TOOL_TIMEOUT_MS 60000 /* then it is killed */
+
+/* argv[0] is looked for in PATH, or in the sbin directories if there is no PATH. Appends its standard output and error
+ * to *output. Returns its exit status, or NETWORK_TOOL_MISSING. */
+int network_tool_run(const char *const argv[], struct bytes input, struct buf *output);
+
+/* The first line of a tool's output. */
+struct bytes network_tool_line(const struct buf *output);
+
+#endif

@@ -1,0 +1,283 @@
+#include "daemon/network/routing.h"
+
+#include <net/if.h>
+
+#include "network/network_range.h"
+#include "network/ruleset.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/procfs.h"
+#include "runtime/netdev.h"
+#include "runtime/rundir.h"
+#include "wire/text.h"
+
+#include <errno.h>
+#include <linux/fib_rules.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SETUP_FILE "routing"
+#define RULE_OWN   90u /* the host's own packets are routed as usual */
+#define RULE_GUARD 91u /* others only if the table has marked them */
+
+static bool is_ours(const char *link)
+{
+    return strncmp(link, NETDEV_PREFIX, strlen(NETDEV_PREFIX)) == 0;
+}
+
+void routing_init(struct routing *r, const char *dir)
+{
+    char boot[PROCFS_BOOT_ID_LEN + 1];
+    struct wire_error err;
+
+    *r = (struct routing){.dir = dir};
+    (void)netlink_open(&r->requests, NETLINK_ROUTE, /* groups= */ 0);
+    (void)netlink_open(&r->watch, NETLINK_ROUTE,
+                       RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV4_RULE);
+    procfs_boot_id(boot);
+    if (network_setup_decode(&r->setup, rundir_read(dir, SETUP_FILE, &r->mem), &r->mem, &err) !=
+            0 ||
+        !bytes_equal_str(r->setup.boot_id, boot))
+        r->setup = (struct network_setup){0};
+}
+
+void routing_deinit(struct routing *r)
+{
+    netlink_close(&r->requests);
+    netlink_close(&r->watch);
+    arena_deinit(&r->mem);
+}
+
+/* ---- the routes of others ---- */
+
+struct survey {
+    struct network_range range;
+    uint32_t to, bits, link; /* of a route that collides; bits 0: none */
+    uint32_t uplink;
+};
+
+static void take_route(void *arg, uint16_t type, struct bytes payload)
+{
+    struct survey *s = arg;
+    struct rtmsg route;
+    struct bytes attributes = netlink_header(payload, &route, sizeof route);
+    uint32_t to = netlink_get_ipv4(attributes, RTA_DST), link;
+    char name[IF_NAMESIZE] = "";
+
+    (void)type;
+    netlink_get_fixed(attributes, RTA_OIF, &link, sizeof link);
+    if (route.rtm_dst_len == 0 && route.rtm_table == RT_TABLE_MAIN && !s->uplink)
+        s->uplink = link;
+    /* A wider route through a gateway is only a summary. A wider subnet on a link may have neighbours anywhere. */
+    bool inside = route.rtm_dst_len >= s->range.bits && range_has(s->range, to);
+    bool around = route.rtm_dst_len >= 8 && route.rtm_scope == RT_SCOPE_LINK &&
+                  route.rtm_protocol == RTPROT_KERNEL &&
+                  (s->range.base & ipv4_mask(route.rtm_dst_len)) == to;
+
+    if ((!inside && !around) || s->bits || route.rtm_type == RTN_UNREACHABLE ||
+        (link && (if_indextoname(link, name) == NULL || is_ours(name))))
+        return;
+    *s = (struct survey){s->range, to, route.rtm_dst_len, link, s->uplink};
+}
+
+static void take_mtu(void *arg, uint16_t type, struct bytes payload)
+{
+    struct ifinfomsg link;
+
+    (void)type;
+    netlink_get_fixed(netlink_header(payload, &link, sizeof link), IFLA_MTU, arg, sizeof(uint32_t));
+}
+
+bool routing_collides(struct routing *r, struct network_range range, uint32_t *ret_mtu,
+                      struct buf *why)
+{
+    struct survey s = {.range = range};
+    char name[IF_NAMESIZE] = "";
+
+    netlink_begin(&r->requests, RTM_GETROUTE, NLM_F_DUMP, &(struct rtmsg){.rtm_family = AF_INET},
+                  sizeof(struct rtmsg));
+    (void)netlink_call(&r->requests, take_route, &s);
+    *ret_mtu = 0;
+    if (s.uplink && if_indextoname(s.uplink, name) != NULL) {
+        netdev_begin(&r->requests, RTM_GETLINK, 0, name);
+        (void)netlink_call(&r->requests, take_mtu, ret_mtu);
+    }
+    if (!s.bits)
+        return false;
+    buf_printf(why, "its route to %s/%u", ipv4_text(s.to).s, s.bits);
+    if (s.link && if_indextoname(s.link, name) != NULL)
+        buf_printf(why, " on %s", name);
+    buf_printf(
+        why,
+        " collides with the private range %s/%u; remove the route, or start every kithd with "
+        "another --network-range",
+        ipv4_text(range.base).s, range.bits);
+    return true;
+}
+
+/* ---- ours ---- */
+
+static int change_rule(struct routing *r, uint32_t priority, bool add)
+{
+    struct netlink *n = &r->requests;
+    struct fib_rule_hdr rule = {.family = AF_INET,
+                                .dst_len = r->setup.range.bits,
+                                .table = priority == RULE_OWN ? RT_TABLE_MAIN : RT_TABLE_UNSPEC,
+                                .action = priority == RULE_OWN ? FR_ACT_TO_TBL : FR_ACT_BLACKHOLE};
+
+    netlink_begin(n, add ? RTM_NEWRULE : RTM_DELRULE, add ? NLM_F_CREATE | NLM_F_EXCL : 0, &rule,
+                  sizeof rule);
+    netlink_put_u32(n, FRA_PRIORITY, priority);
+    netlink_put_ipv4(n, FRA_DST, r->setup.range.base);
+    netlink_put(n, FRA_PROTOCOL, &(uint8_t){RTPROT_KERNEL}, 1); /* systemd-networkd keeps these */
+    if (priority == RULE_OWN) {
+        netlink_put_str(n, FRA_IIFNAME, "lo");
+    } else {
+        netlink_put_u32(n, FRA_FWMARK, 0);
+        netlink_put_u32(n, FRA_FWMASK, RULESET_MARK);
+    }
+    int error = netlink_call(n, /* visit= */ NULL, /* arg= */ NULL);
+
+    return error == EEXIST ? 0 : error;
+}
+
+static bool is_on(const char *path)
+{
+    struct buf text = {0};
+    bool on = file_read(&text, path, 16) == 0 && text.len && text.data[0] != '0';
+
+    buf_deinit(&text);
+    return on;
+}
+
+/* Nothing if the host is a router already. */
+static void find_closed(struct routing *r)
+{
+    struct if_nameindex *links = is_on("/proc/sys/net/ipv4/ip_forward") ? NULL : if_nameindex();
+    uint32_t n = 0;
+
+    if (links == NULL)
+        return;
+    while (links[n].if_name != NULL && n < NETWORK_SETUP_CLOSED_MAX_ITEMS)
+        n++;
+    struct bytes *closed = arena_array(&r->mem, n, sizeof *closed);
+
+    r->setup.closed = closed;
+    r->setup.closed_n = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        const char *name = links[i].if_name;
+
+        if (!is_ours(name) && wire_text_ok(bytes_str(name)) &&
+            !is_on(arena_printf(&r->mem, "/proc/sys/net/ipv4/conf/%s/forwarding", name)))
+            closed[r->setup.closed_n++] = arena_bytes(&r->mem, bytes_str(name));
+    }
+    if_freenameindex(links);
+}
+
+static struct netdev_route own_block(const struct routing *r)
+{
+    return (struct netdev_route){.to = r->setup.block, .bits = BLOCK_SIZE_BITS};
+}
+
+/* Returns whether a link has appeared that may belong to another container engine. */
+static bool remove_block(struct routing *r)
+{
+    struct if_nameindex *links = if_nameindex();
+    struct netdev_route block = own_block(r);
+    bool others = false;
+
+    for (const struct if_nameindex *link = links; link != NULL && link->if_name != NULL; link++) {
+        bool known = is_ours(link->if_name);
+
+        if (known)
+            (void)netdev_delete(&r->requests, link->if_name);
+        for (uint32_t i = 0; i < r->setup.closed_n; i++)
+            known = known || bytes_equal_str(r->setup.closed[i], link->if_name);
+        others = others || !known;
+    }
+    if (links != NULL)
+        if_freenameindex(links);
+    (void)netdev_route(&r->requests, &block, /* add= */ false);
+    (void)change_rule(r, RULE_GUARD, /* add= */ false);
+    (void)change_rule(r, RULE_OWN, /* add= */ false);
+    return others;
+}
+
+int routing_record(struct routing *r, const struct network_plan *plan, struct buf *why)
+{
+    char boot[PROCFS_BOOT_ID_LEN + 1];
+    struct buf encoded = {0};
+
+    if (r->setup.block == plan->block && range_equal(r->setup.range, plan->range))
+        return 0;
+    if (r->setup.block)
+        (void)remove_block(r);
+    procfs_boot_id(boot);
+    r->setup.boot_id = arena_bytes(&r->mem, bytes_str(boot));
+    r->setup.range = plan->range;
+    r->setup.block = plan->block;
+    find_closed(r);
+    network_setup_encode(&encoded, &r->setup);
+    (void)file_make_folder(r->dir, 0700);
+    int rc = rundir_write(r->dir, SETUP_FILE, buf_bytes(&encoded), /* sync= */ false);
+
+    if (rc != 0) {
+        buf_printf(why, "cannot write %s/" SETUP_FILE ": %s", r->dir, strerror(errno));
+        r->setup.block = 0;
+    }
+    buf_deinit(&encoded);
+    return rc;
+}
+
+int routing_apply(struct routing *r, struct buf *why)
+{
+    struct netlink *n = &r->requests;
+    uint32_t gateway = block_gateway(r->setup.block);
+    struct netdev_route block = own_block(r);
+    /* Without a tunnel, packets to other blocks must neither leave by the default route nor reach the host. */
+    struct netdev_route range = {r->setup.range.base, r->setup.range.bits, NETDEV_ANCHOR,
+                                 .source = gateway, .metric = 2};
+    int error = change_rule(r, RULE_OWN, /* add= */ true);
+
+    if (!error)
+        error = change_rule(r, RULE_GUARD, /* add= */ true);
+    if (!error)
+        error = netdev_add(n, NETDEV_ANCHOR, "bridge");
+    if (!error)
+        error = netdev_prepare(NETDEV_ANCHOR);
+    if (!error)
+        error = netdev_up(n, NETDEV_ANCHOR, /* mtu= */ 0);
+    if (!error)
+        error = netdev_add_address(n, NETDEV_ANCHOR, gateway, gateway);
+    if (!error)
+        error = netdev_route(n, &range, /* add= */ true);
+    if (!error)
+        error = netdev_route(n, &block, /* add= */ true);
+    if (!error && !is_on("/proc/sys/net/ipv4/ip_forward"))
+        error = netdev_sysctl("1", "ipv4/ip_forward");
+    if (error)
+        buf_printf(why,
+                   "cannot set up the link " NETDEV_ANCHOR " and its routes (%s); kithd needs "
+                   "CAP_NET_ADMIN, a writable /proc/sys/net, and a kernel with bridges",
+                   strerror(error));
+    return error != 0;
+}
+
+void routing_remove(struct routing *r)
+{
+    char path[RUNDIR_PATH_MAX];
+
+    if (!r->setup.block)
+        return;
+    bool others = remove_block(r);
+
+    if (r->setup.closed_n && !others)
+        (void)netdev_sysctl("0", "ipv4/ip_forward");
+    else if (r->setup.closed_n)
+        log_line(LOG_WARN_, "net.ipv4.ip_forward stays on, because links that appeared after Kith "
+                            "turned it on may need it");
+    if (rundir_path(path, r->dir, SETUP_FILE, NULL))
+        unlink(path);
+    r->setup = (struct network_setup){0};
+}

@@ -1,0 +1,35 @@
+#ifndef KITH_DAEMON_ROUTING_H
+#define KITH_DAEMON_ROUTING_H
+/*
+ * The host's address in its block, the routes and routing rules for the range, and IP forwarding.
+ *
+ * DATA/network/routing records what was set up during this boot, so that a later daemon can change or remove it.
+ */
+#include "base/arena.h"
+#include "runtime/netlink.h"
+#include "wire/gen/network.h"
+
+struct routing {
+    const char *dir;                /* borrowed */
+    struct netlink requests, watch; /* the caller polls watch.fd */
+    struct network_setup setup;     /* in mem; block 0: nothing is set up */
+    struct arena mem;
+};
+
+void routing_init(struct routing *r, const char *dir);
+void routing_deinit(struct routing *r); /* leaves everything in place */
+
+/* Whether a route or address of this host collides with the range. If so, *why has the cause and the remedy.
+ * *ret_mtu is that of the default route's link; 0: there is none. */
+bool routing_collides(struct routing *r, struct network_range range, uint32_t *ret_mtu,
+                      struct buf *why);
+
+/* Before the table is loaded: records the block, and the links that do not forward yet. What was set up for another
+ * block is removed. 0, or 1 with the cause in *why. */
+int routing_record(struct routing *r, const struct network_plan *plan, struct buf *why);
+/* After the table is loaded: adds what is missing. 0, or 1 with the cause in *why. */
+int routing_apply(struct routing *r, struct buf *why);
+/* Also the veth pairs that are left, so that nothing depends on the table any more. */
+void routing_remove(struct routing *r);
+
+#endif

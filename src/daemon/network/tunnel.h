@@ -1,0 +1,35 @@
+#ifndef KITH_DAEMON_TUNNEL_H
+#define KITH_DAEMON_TUNNEL_H
+/*
+ * The WireGuard link to the other hosts. It exists once there is a peer. Where the kernel has no WireGuard,
+ * wireguard-go provides the link, and exits when the link is deleted.
+ *
+ * The link outlives kithd. Only peers that changed are set, because setting the endpoint of a host behind NAT again
+ * would cut it off. DATA/network/tunnel records them for the next daemon.
+ */
+#include "base/arena.h"
+#include "base/ulid.h"
+#include "runtime/netlink.h"
+#include "wire/gen/network.h"
+
+#define TUNNEL_OVERHEAD 80u /* bytes per packet, with IPv6 outside */
+
+struct tunnel {
+    const char *dir; /* borrowed */
+    char name[16];
+    struct tunnel_setup setup; /* in mem; link 0: the configuration is not known */
+    struct arena mem;
+};
+
+void tunnel_init(struct tunnel *t, const char *dir, const struct ulid *node);
+void tunnel_deinit(struct tunnel *t); /* leaves the link */
+
+/* Before the table changes: removes the peers that do not hold their block any more. */
+void tunnel_prune(struct tunnel *t, const struct network_plan *plan);
+/* After it: everything else. 0, or 1 with the cause and the remedy in *why. */
+int tunnel_apply(struct tunnel *t, struct netlink *routes, const struct network_plan *plan,
+                 uint32_t mtu, struct buf *why);
+/* The link was deleted. */
+void tunnel_forget(struct tunnel *t);
+
+#endif

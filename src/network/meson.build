@@ -1,0 +1,14 @@
+# Layer 3: addresses, nftables rules and names of the private networks, as pure functions.
+kith_network = static_library(
+    'kith_network',
+    files('network_names.c', 'network_range.c', 'published_text.c', 'ruleset.c'),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: pure_args,
+    dependencies: [kith_base_dep, kith_wire_dep],
+)
+kith_network_dep = declare_dependency(
+    link_with: kith_network,
+    include_directories: kith_inc,
+    dependencies: [kith_base_dep, kith_wire_dep],
+)
