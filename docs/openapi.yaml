@@ -1901,6 +1901,71 @@ paths:
           headers:
             X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
         default: {$ref: '#/components/responses/Error'}
+  /stacks:
+    get:
+      operationId: stacks
+      tags: [services]
+      summary: All stacks with their services.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      - {$ref: '#/components/parameters/fields'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Stack'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+        default: {$ref: '#/components/responses/Error'}
+  /stacks/{stack}:
+    parameters:
+    - name: stack
+      in: path
+      required: true
+      description: its name
+      schema: {type: string}
+    get:
+      operationId: stack
+      tags: [services]
+      summary: One stack, with what its services wait for.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      - {$ref: '#/components/parameters/fields'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Stack'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: removeStack
+      tags: [services]
+      summary: Remove all services of a stack. Once they are gone, a second request removes the stack itself.
+      parameters:
+      - {name: volumes, in: query, description: Also remove its volumes and other data., schema: {type: boolean}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '202':
+          description: The command is stored.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /secrets:
     get:
       operationId: secrets
@@ -4452,6 +4517,38 @@ components:
         hosts: {type: integer, description: members that have the latest keys}
         behind: {type: array, items: {type: string}, description: names of those that do not}
       required: [rotations, latest, hosts, behind]
+    Stack:
+      type: object
+      description: A named set of services that are deployed together.
+      properties:
+        name: {type: string}
+        id: {$ref: '#/components/schemas/Ulid'}
+        deployed: {type: string, format: date-time}
+        by: {type: string, description: who deployed it last}
+        origin: {type: string, description: the repository or directory that it was deployed from}
+        volumes: {type: array, items: {type: string}, description: the named volumes that it owns}
+        services:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string, description: within the stack}
+              service: {type: string, description: its full name}
+              image: {type: string}
+              digest: {type: string}
+              state:
+                type: string
+                enum: [healthy, running, starting, updating, degraded, completed, scheduled, failed, stopped, removing]
+              ready: {type: integer}
+              wanted: {type: integer}
+              settled: {type: boolean}
+              hosts: {type: array, items: {type: string}}
+              ports: {type: array, items: {type: string}}
+              volumes: {type: array, items: {type: string}}
+              waits: {type: string}
+              failure: {type: string}
+            required: [name, service, state, ready, wanted, settled]
+      required: [name, id, services, volumes]
     Secret:
       type: object
       description: What may be known of a secret.

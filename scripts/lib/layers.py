@@ -34,8 +34,8 @@ PART_OF = {
 # Directories within a directory, lowest first: an include goes only to an earlier one. Files next to them are above all.
 PARTS = {
     "gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
-    "control": ["catalog", "common", "audit", "secrets", "endpoints", "placement", "network", "flags", "alerts", "host",
-                "kv", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
+    "control": ["catalog", "common", "audit", "secrets", "stacks", "endpoints", "placement", "network", "flags", "alerts",
+                "host", "kv", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.

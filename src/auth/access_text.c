@@ -31,7 +31,7 @@ const char *access_read_object(struct access_object *ret, struct bytes text)
     if (bytes_equal_str(text, "*"))
         return NULL;
     if (!read_name(&object_kind_enum, bytes_of(text.data, at), &kind))
-        return "an object is service, key, topic, stream, node, agent, session, query, event, secret, flag "
+        return "an object is service, stack, key, topic, stream, node, agent, session, query, event, secret, flag "
                "or bridge with a colon and a name, or cluster, access or *";
     ret->kind = (enum object_kind)kind;
     if (!has_names(ret->kind))

@@ -1,5 +1,7 @@
 #include "auth/authority.h"
 
+#include "auth/rolebook.h"
+
 #define IDENTITY_RULES 3u
 
 struct access_object authority_one(enum object_kind kind, struct bytes name)
@@ -54,6 +56,24 @@ static size_t fit(const struct access_object *on, const struct access_object *ob
     return root ? 2 + on->name.len : 0;
 }
 
+/* The same for a stack, or for a service of the stack `stack`. */
+static size_t fit_in_stack(const struct access_rule *rule, const struct access_object *object,
+                           const struct access_object *stack)
+{
+    const struct access_object *on = &rule->on;
+
+    if (on->kind == OBJECT_KIND_STACK) {
+        size_t how = fit(on, stack);
+
+        return how && on->prefix ? how + 1 : how; /* stack:* is closer than service:* */
+    }
+    if (on->kind != OBJECT_KIND_SERVICE)
+        return on->kind == OBJECT_KIND_ANY;
+    if (on->prefix && !on->name.len)
+        return 2;
+    return rule->may == ACCESS_RIGHT_DENY && fit(on, object) ? SIZE_MAX : 0;
+}
+
 /* The rule of one role, or of all policies, that fits best so far. */
 struct choice {
     size_t fit;
@@ -67,10 +87,11 @@ static bool outranks(enum access_right a, enum access_right b)
 }
 
 static void choose(struct choice *best, const struct authority_role *role,
-                   const struct access_rule *rules, uint32_t n, const struct access_object *object)
+                   const struct access_rule *rules, uint32_t n, const struct access_object *object,
+                   const struct access_object *stack)
 {
     for (uint32_t i = 0; i < n; i++) {
-        size_t how = fit(&rules[i].on, object);
+        size_t how = stack ? fit_in_stack(&rules[i], object, stack) : fit(&rules[i].on, object);
 
         if (how > best->fit || (how && how == best->fit && outranks(rules[i].may, best->rule.may)))
             *best = (struct choice){how, rules[i], role};
@@ -98,6 +119,13 @@ static struct choice decide(const struct authority_subject *who, const struct ac
 {
     struct choice sum = {0}, policies = {0};
     struct access_rule given[IDENTITY_RULES];
+    struct access_object owner = {.kind = OBJECT_KIND_STACK};
+
+    if (object->kind == OBJECT_KIND_SERVICE && !object->prefix && who->book)
+        owner.name = rolebook_stack_of(who->book, object->name);
+    const struct access_object *stack = object->kind == OBJECT_KIND_STACK ? object
+                                        : owner.name.len                  ? &owner
+                                                                          : NULL;
 
     for (uint32_t i = 0; i < who->roles_n; i++) {
         const struct authority_role *role = &who->roles[i];
@@ -105,9 +133,9 @@ static struct choice decide(const struct authority_subject *who, const struct ac
         struct choice own = {0};
         struct choice *best = given_n || (role->row && role->row->policy) ? &policies : &own;
 
-        choose(best, role, given, given_n, object);
+        choose(best, role, given, given_n, object, /* stack= */ NULL);
         if (role->row)
-            choose(best, role, role->row->rules, role->row->rules_n, object);
+            choose(best, role, role->row->rules, role->row->rules_n, object, stack);
         add_up(&sum, &own);
     }
     add_up(&sum, &policies);
@@ -129,8 +157,10 @@ static void ask_below(const struct authority_subject *who, enum access_right rig
 {
     for (uint32_t i = 0; i < n && allows(ret, right); i++) {
         const struct access_object *on = &rules[i].on;
+        bool stacks = on->kind == OBJECT_KIND_STACK && object->kind == OBJECT_KIND_SERVICE &&
+                      !object->name.len; /* all services are those of all stacks too */
 
-        if (on->kind != object->kind || !begins(on->kind, on->name, object->name))
+        if (!stacks && (on->kind != object->kind || !begins(on->kind, on->name, object->name)))
             continue;
         struct choice there = decide(who, on);
 
@@ -329,6 +359,7 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_RESIDENCY:
     case WIRE_GET_REALMS:
     case WIRE_GET_SECRETS:
+    case WIRE_GET_STACKS:
     case WIRE_GET_ROTATION:
     case WIRE_GET_ALERT_RULES:
     case WIRE_GET_SILENCES:
@@ -347,6 +378,7 @@ static enum authority_verb verb_of_rest(enum wire_kind kind)
 {
     switch (kind) {
     case WIRE_GET_LOGS:
+    case WIRE_GET_PLAN: /* it compares sealed values */
     case WIRE_GET_AUDIT:
     case WIRE_GET_AUDIT_HEADS:
     case WIRE_GET_AUDIT_SETTINGS:
@@ -393,6 +425,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_DROP_SECRET:
         return AUTHORITY_APPLY;
     case WIRE_CHANGE:
+    case WIRE_REMOVE_STACK:
     case WIRE_MARK_ALERT:
     case WIRE_PUT_FLAGS:
     case WIRE_DROP_FLAG:

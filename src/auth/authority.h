@@ -8,6 +8,9 @@
  * higher right. Roles add up, but one whose rule says `deny` beats all others. The policies of a principal are read as
  * one role, as Consul reads them. What no rule allows is refused.
  *
+ * A service of a stack is granted only by rules on `stack:`, on `service:*` and on `*`, so that a rule for `service:shop-*`
+ * does not gain the stack shop-staging. A `deny` on its name always counts.
+ *
  * Before that question comes one of the protocol: which frames does this kind of connection send at all? Local (whoever
  * may open the daemon's ipc socket) and operators send all that people do; only local may name files of the host. A
  * node gossips, and hands on what its own clients asked. A client reads, publishes and subscribes. Nobody says hello,
@@ -29,8 +32,11 @@ struct authority_role {
     struct access_object identity;
 };
 
+struct rolebook;
+
 struct authority_subject { /* borrows from the rolebook, until that changes */
     struct bytes name;
+    const struct rolebook *book;   /* NULL: no service belongs to a stack */
     const struct token_row *token; /* NULL: it has none */
     struct access_limits limits;
     struct token_bucket *pace; /* of its requests; NULL: they are not counted */

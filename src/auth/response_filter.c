@@ -35,6 +35,7 @@ static const struct mesh meshes[] = {
     MESH(RTTS, rtts, rtts, rtt_info, to_name, SEE, NODE),
     MESH(SESSION_LIST, session_list, sessions, session_info, node_name, SEE, SESSION),
     MESH(QUERY_LIST, query_list, queries, prepared_query, name, SEE, QUERY),
+    MESH(STACK_LIST, stack_list, stacks, stack_info, name, SEE, STACK),
     MESH(SECRET_LIST, secret_list, secrets, secret_info, name, SEE, SECRET),
     MESH(FLAG_LIST, flag_list, flags, flag_info, spec.name, READ, FLAG),
     MESH(KEYS_CHANGED, keys_changed, results, key_info, key, READ, KEY),

@@ -52,6 +52,7 @@ static uint32_t *count_of(struct rolebook *r, enum table_id table)
     return table == TABLE_ID_ROLE    ? &r->roles_n
            : table == TABLE_ID_TOKEN ? &r->tokens_n
            : table == TABLE_ID_LOGIN ? &r->logins_n
+           : table == TABLE_ID_STACK ? &r->stack_services_n
                                      : &r->app_tokens_n;
 }
 
@@ -76,7 +77,7 @@ void rolebook_deinit(struct rolebook *r)
 bool rolebook_has_table(enum table_id table)
 {
     return table == TABLE_ID_ROLE || table == TABLE_ID_TOKEN || table == TABLE_ID_LOGIN ||
-           table == TABLE_ID_APP_TOKEN;
+           table == TABLE_ID_APP_TOKEN || table == TABLE_ID_STACK;
 }
 
 static struct rolebook_entry *find(const struct rolebook *r, enum table_id table, struct bytes key)
@@ -91,6 +92,7 @@ static struct rolebook_entry *entry_new(enum table_id table, struct bytes key, s
 {
     const struct wire_struct *type = table == TABLE_ID_ROLE    ? &role_row_struct
                                      : table == TABLE_ID_LOGIN ? &login_row_struct
+                                     : table == TABLE_ID_STACK ? &stack_row_struct
                                                                : &token_row_struct;
     struct rolebook_entry *e = mem_alloc(sizeof(*e));
     struct wire_error err;
@@ -109,6 +111,10 @@ void rolebook_take(struct rolebook *r, enum table_id table, struct bytes key, st
 {
     if (table == TABLE_ID_APP_TOKEN && key.len > sizeof(struct ulid)) /* whichever host gave it */
         key = bytes_of(key.data + sizeof(struct ulid), key.len - sizeof(struct ulid));
+    if (table == TABLE_ID_STACK && (!key.len || key.data[0] != ROLEBOOK_STACK_SERVICE))
+        return;
+    if (table == TABLE_ID_STACK)
+        key = bytes_of(key.data + 1, key.len - 1);
     struct rolebook_entry *old = find(r, table, key);
     struct rolebook_entry *e = value.len ? entry_new(table, key, value) : NULL;
 
@@ -131,6 +137,13 @@ const struct rolebook_entry *rolebook_find(const struct rolebook *r, enum table_
                                            struct bytes key)
 {
     return find(r, table, key);
+}
+
+struct bytes rolebook_stack_of(const struct rolebook *r, struct bytes service)
+{
+    const struct rolebook_entry *e = r->stack_services_n ? find(r, TABLE_ID_STACK, service) : NULL;
+
+    return e ? e->stack.name : (struct bytes){0};
 }
 
 const struct rolebook_entry *rolebook_first(const struct rolebook *r, enum table_id table)
@@ -240,6 +253,7 @@ bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct 
     bool fits = true;
 
     ret->name = name; /* one by one: the roles take kilobytes */
+    ret->book = r;
     ret->token = NULL;
     ret->limits = (struct access_limits){0};
     ret->pace = NULL;

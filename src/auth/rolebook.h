@@ -2,7 +2,7 @@
 #define KITH_TRUST_ROLEBOOK_H
 /*
  * Who has which roles: the rows of the tables role, token, app_token and login, decoded, so that a request is decided
- * in memory. Each thread that keeps a door has its own.
+ * in memory. Each thread that keeps a door has its own. It also knows which stack a service belongs to.
  *
  * Ready-made roles are not rows, and cannot be changed: viewer sees everything, operator runs everything, admin grants
  * everything, client is what a client's key may do. app:NAME may write the service NAME and see all services and hosts,
@@ -17,6 +17,7 @@
 #include "auth/authority.h"
 #include "auth/bearer.h"
 #include "base/tree.h"
+#include "wire/gen/stack.h"
 #include "wire/gen/state.h"
 
 #define ROLEBOOK_ADMIN     "admin"
@@ -25,6 +26,8 @@
 #define ROLEBOOK_APP       "app:"
 #define ROLEBOOK_HOST      "host:"
 #define ROLEBOOK_BRIDGE    "bridge:"
+
+#define ROLEBOOK_STACK_SERVICE 's' /* opens the key of a service's row in table stack */
 
 #define ROLEBOOK_READY_MADE 4u                 /* roles */
 #define ROLEBOOK_TOKEN_MS   (12 * 3600 * 1000) /* how long people's tokens last */
@@ -38,6 +41,7 @@ struct rolebook_entry {
         struct role_row role;
         struct token_row token;
         struct login_row login;
+        struct stack_row stack;
     };
     struct arena mem;
 };
@@ -46,7 +50,7 @@ TREE_HEAD(rolebook_entries, rolebook_entry);
 
 struct rolebook { /* a zeroed one is valid and empty */
     struct rolebook_entries entries;
-    uint32_t roles_n, tokens_n, logins_n, app_tokens_n;
+    uint32_t roles_n, tokens_n, logins_n, app_tokens_n, stack_services_n;
     bool anonymous; /* there is a role of that name */
 };
 
@@ -63,6 +67,9 @@ const struct rolebook_entry *rolebook_first(const struct rolebook *r, enum table
 const struct rolebook_entry *rolebook_next(const struct rolebook_entry *e);
 /* The token of this accessor, an instance's too; it looks at all of them. */
 const struct rolebook_entry *rolebook_accessor(const struct rolebook *r, struct bytes accessor);
+
+/* The stack that a service belongs to; empty: none. */
+struct bytes rolebook_stack_of(const struct rolebook *r, struct bytes service);
 
 /* Of a token that an entry has. */
 struct bytes rolebook_hash_of(const struct token_row *token);

@@ -19,6 +19,7 @@ kith_base = static_library(
         'relpath.c',
         'rng.c',
         'sorted_list.c',
+        'stack_names.c',
         'subject.c',
         'timers.c',
         'token_bucket.c',

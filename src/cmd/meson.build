@@ -77,7 +77,7 @@ programs += {'kith-image': {
     'install': get_option('libexecdir') / 'kith',
 }}
 programs += {'kith-init': {
-    'sources': files('kith-init/kith_init.c', 'kith-init/kith_init_call.c'),
+    'sources': files('kith-init/kith_init.c', 'kith-init/kith_init_call.c', 'kith-init/sealed_words.c'),
     'deps': [declare_dependency(link_args: '-static')],
     'options': ['b_sanitize=none', 'b_coverage=false'],
     'install': get_option('libexecdir') / 'kith',
@@ -114,7 +114,13 @@ kith_files = files(
     'kith/check.c',
     'kith/compat_0_1.c',
     'kith/compose.c',
+    '../image/image_inspect.c',
+    'kith/deploy.c',
+    'kith/deploy_wait.c',
     'kith/diff.c',
+    'kith/one_off.c',
+    'kith/short_names.c',
+    'kith/stacks.c',
     'kith/exec.c',
     'kith/files.c',
     'kith/flags.c',

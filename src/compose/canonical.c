@@ -208,8 +208,12 @@ static void convert_object(const struct walk *w, const struct compose_key *key, 
         value->key_at = item->key_at;
         tree_set(w->c, map, sub->name, value);
     }
-    if (key->syntax == SYNTAX_VOLUME && tree_is(map, "type", "bind") && *tree_text(map, "source"))
-        tree_get(map, "source")->text = absolute(w, tree_text(map, "source"));
+    item = key->syntax == SYNTAX_VOLUME && tree_is(map, "type", "bind") ? tree_get(map, "source")
+                                                                        : NULL;
+    if (item && *item->text && *item->text != '/') {
+        item->base = *item->text == '~' ? TREE_HOME : TREE_PROJECT;
+        item->text = absolute(w, item->text);
+    }
 }
 
 static void convert_members(const struct walk *w, const struct compose_key *key, struct tree *node)

@@ -198,6 +198,7 @@ struct tree *tree_copy(struct compose_context *c, const struct tree *node)
     struct tree *copy = tree_scalar(c, node->kind, node->text, node->at);
 
     copy->tag = node->tag;
+    copy->base = node->base;
     copy->key = node->key;
     copy->key_at = node->key_at;
     (void)compose_spend(c, node->at, strlen(node->text) + strlen(node->key));
@@ -273,6 +274,13 @@ bool tree_is(const struct tree *map, const char *path, const char *text)
 bool tree_true(const struct tree *map, const char *path)
 {
     return tree_is(map, path, "true");
+}
+
+int64_t tree_int(const struct tree *map, const char *path, int64_t otherwise)
+{
+    const char *text = tree_text(map, path);
+
+    return *text ? strtoll(text, NULL, 10) : otherwise;
 }
 
 uint32_t tree_count(const struct tree *node)

@@ -27,12 +27,15 @@ struct compose_at {
 
 enum tree_kind { TREE_NULL, TREE_BOOL, TREE_INT, TREE_FLOAT, TREE_TEXT, TREE_LIST, TREE_MAP };
 enum tree_tag { TREE_MERGE, TREE_RESET, TREE_OVERRIDE };
+/* What a path was relative to, before it was made absolute. */
+enum tree_base { TREE_ABSOLUTE, TREE_PROJECT, TREE_HOME };
 
 struct tree {
     enum tree_kind kind;
     enum tree_tag tag;
-    const char *text; /* of a scalar, never NULL; numbers are decimal */
-    const char *key;  /* in a map */
+    enum tree_base base; /* of the source of a bind mount */
+    const char *text;    /* of a scalar, never NULL; numbers are decimal */
+    const char *key;     /* in a map */
     struct compose_at at, key_at;
     struct tree **items;
     uint32_t count, capacity;
@@ -87,6 +90,7 @@ struct tree *tree_find(const struct tree *map, const char *path);
 /* The scalar at a path: "", false and `otherwise` if it is absent. */
 const char *tree_text(const struct tree *map, const char *path);
 bool tree_true(const struct tree *map, const char *path);
+int64_t tree_int(const struct tree *map, const char *path, int64_t otherwise);
 bool tree_is(const struct tree *map, const char *path, const char *text);
 uint32_t tree_count(const struct tree *node);
 bool tree_is_scalar(const struct tree *node); /* and not null */

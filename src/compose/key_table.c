@@ -11,6 +11,7 @@
 #define WINDOWS_ONLY  "it applies to Windows only"
 #define METADATA      "only Docker's own tools read it"
 #define NO_SWAP       "Kith does not control swap"
+#define NO_GPUS       "Kith does not read CDI files; list the device files under `devices`"
 #define NO_PLUGINS    "Kith has no Docker plugins"
 
 /* clang-format off */
@@ -72,7 +73,7 @@ static const struct compose_key device_request[] = {
     {KEY("count", INT), .syntax = SYNTAX_COUNT},
     {KEY("device_ids", TEXTS)},
     {KEY("driver", TEXT)},
-    {KEY("options", LABELS), REFUSED("GPUs are configured by the host's CDI files")},
+    {KEY("options", LABELS)},
     {0},
 };
 
@@ -86,7 +87,7 @@ static const struct compose_key limits[] = {
 static const struct compose_key reservations[] = {
     {KEY("cpus", FLOAT), .note = "counts in placement"},
     {KEY("memory", BYTES), .note = "counts in placement"},
-    {SUB("devices", OBJECTS, device_request), .note = "GPUs, by CDI"},
+    {SUB("devices", OBJECTS, device_request), REFUSED(NO_GPUS)},
     {KEY("generic_resources", ANY), REFUSED("use `x-kith: {resources: {devices: ...}}`")},
     {0},
 };
@@ -287,7 +288,7 @@ static const struct compose_key service[] = {
     {SUB("extends", OBJECT, extends), .syntax = SYNTAX_FIRST_KEY},
     {KEY("external_links", TEXTS), REFUSED("share an external network, and use the service's name")},
     {KEY("extra_hosts", TEXTS), .syntax = SYNTAX_HOSTS},
-    {SUB("gpus", OBJECTS, device_request), .syntax = SYNTAX_GPUS, .note = "by CDI"},
+    {SUB("gpus", OBJECTS, device_request), .syntax = SYNTAX_GPUS, REFUSED(NO_GPUS)},
     {KEY("group_add", TEXTS)},
     {SUB("healthcheck", OBJECT, healthcheck)},
     {KEY("hostname", TEXT)},
@@ -315,7 +316,7 @@ static const struct compose_key service[] = {
     {SUB("ports", OBJECTS, port), .syntax = SYNTAX_PORT},
     {SUB("post_start", OBJECTS, hook), REFUSED("run the command from the entrypoint, or as a service of its own")},
     {SUB("pre_start", OBJECTS, hook), REFUSED("use a service with `condition: service_completed_successfully`")},
-    {SUB("pre_stop", OBJECTS, hook), REFUSED("use `x-kith: {hooks: {before_stop: ...}}`")},
+    {SUB("pre_stop", OBJECTS, hook), REFUSED("use `x-kith: {before_stop: {exec: [...]}}`")},
     {KEY("privileged", BOOL)},
     {KEY("profiles", TEXTS)},
     {KEY("provider", ANY), REFUSED(NO_PLUGINS)},
@@ -435,6 +436,22 @@ const struct compose_key *compose_key_find(const struct compose_key *parent, con
 bool compose_key_is_extension(const char *name)
 {
     return strncmp(name, "x-", 2) == 0;
+}
+
+static bool has_path(const struct compose_key *keys, const char *path)
+{
+    size_t len = strcspn(path, ".");
+
+    for (const struct compose_key *key = keys; key && key->name; key++) {
+        if (bytes_equal_str(bytes_of(path, len), key->name))
+            return !path[len] || has_path(key->keys, path + len + 1);
+    }
+    return false;
+}
+
+bool compose_key_exists(const char *path)
+{
+    return has_path(service, path) || has_path(top_level, path);
 }
 
 static void print_rows(struct buf *out, const struct compose_key *keys, const char *prefix)

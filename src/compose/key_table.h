@@ -68,6 +68,8 @@ extern const struct compose_key compose_file_key;
 const struct compose_key *compose_key_find(const struct compose_key *parent, const char *name);
 /* x-NAME, which the specification leaves to tools. */
 bool compose_key_is_extension(const char *name);
+/* Whether a path as the reference page lists it, such as "deploy.mode" or "volumes.driver", is a key. */
+bool compose_key_exists(const char *path);
 /* The reference page, in Markdown. */
 void compose_keys_print(struct buf *out);
 

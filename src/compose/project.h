@@ -49,7 +49,7 @@ struct compose_project {
     struct compose_files files;
 };
 
-/* False: c->errors says why. The result lives in c->mem. */
+/* False: c->errors says why. The result lives in c->mem; its name is set as soon as it is known. */
 bool compose_load(struct compose_project *ret, struct compose_context *c,
                   const struct compose_options *options);
 

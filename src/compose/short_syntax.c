@@ -26,7 +26,7 @@ static const char *without_brackets(struct arena *mem, const char *address)
 
 /* ---- ports ---- */
 
-static bool short_syntax_port_range(const char *text, uint32_t *ret_first, uint32_t *ret_last)
+bool short_syntax_port_range(const char *text, uint32_t *ret_first, uint32_t *ret_last)
 {
     char *end;
 

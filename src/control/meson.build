@@ -76,6 +76,7 @@ kith_control_sources = files(
     'commands/command.c',
     'commands/command_history.c',
     'commands/decision.c',
+    'commands/deploy.c',
     'commands/desire.c',
     'commands/draft.c',
     'commands/drill.c',
@@ -279,6 +280,7 @@ kith_control_sources = files(
     'requests/request.c',
     'requests/rollout.c',
     'requests/score.c',
+    'requests/stack_requests.c',
     'requests/why_abroad.c',
     'requests/why_not.c',
     'scaling/demand.c',
@@ -290,6 +292,9 @@ kith_control_sources = files(
     'secrets/keyring.c',
     'secrets/sealing.c',
     'secrets/secret_requests.c',
+    'stacks/bundles.c',
+    'stacks/stack_rows.c',
+    'stacks/start_order.c',
 )
 kith_control_deps = [
     kith_audit_dep, kith_auth_dep, kith_base_dep, kith_calendar_dep, kith_flags_dep, kith_graph_dep, kith_pki_dep,

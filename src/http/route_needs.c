@@ -73,6 +73,7 @@ static const struct line native[] = {
     FREE("/api/v1/stop"),
     FREE("/api/v1/sessions"),
     FREE("/api/v1/secrets"),
+    FREE("/api/v1/stacks"),
     FREE("/api/v1/rotation"),
     FREE("/api/v1/audit"),
     FREE("/api/v1/bridges"),

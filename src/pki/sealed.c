@@ -47,7 +47,7 @@ struct bytes sealed_value(struct bytes name, struct bytes value, const struct ke
     size_t room = value.len + BLOCK_BYTES, len;
     uint8_t *text = arena_alloc(mem, room + TAG_BYTES);
 
-    assert(value.len <= SEALED_VALUE_MAX);
+    assert(value.len <= SEALED_BUNDLE_MAX);
     if (value.len)
         memcpy(text, value.data, value.len);
     int r = sodium_pad(&len, text, value.len, BLOCK_BYTES, room);
@@ -71,7 +71,7 @@ bool sealed_value_open(struct bytes *ret, struct bytes name, struct bytes sealed
                                                   sealed.data, sealed.len, name.data, name.len,
                                                   no_nonce, key->b) != 0 ||
         sodium_unpad(&len, text, sealed.len - TAG_BYTES, BLOCK_BYTES) != 0 ||
-        len > SEALED_VALUE_MAX)
+        len > SEALED_BUNDLE_MAX)
         return false;
     *ret = bytes_of(text, len);
     return true;

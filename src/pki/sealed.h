@@ -12,8 +12,9 @@
  */
 #include "pki/keys.h"
 
-#define SEALED_KEY_BYTES 80
-#define SEALED_VALUE_MAX 32768u /* a key with its chain of certificates fits */
+#define SEALED_KEY_BYTES  80
+#define SEALED_VALUE_MAX  32768u  /* a key with its chain of certificates fits */
+#define SEALED_BUNDLE_MAX 196608u /* the environment, arguments and secret files of a service */
 
 /* False: `to` is no usable public key. `own` is any secret that only the sender has. */
 bool sealed_key(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const struct key32 *to,
@@ -21,7 +22,7 @@ bool sealed_key(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const st
 /* False: it is sealed to somebody else, or damaged. */
 bool sealed_key_open(struct key32 *ret, struct bytes box, const struct curve_pair *with);
 
-/* The value has SEALED_VALUE_MAX bytes at most; the key is fresh. The result lies in mem. */
+/* The value has SEALED_BUNDLE_MAX bytes at most; the key is fresh. The result lies in mem. */
 struct bytes sealed_value(struct bytes name, struct bytes value, const struct key32 *key,
                           struct arena *mem);
 /* False: it has another key or name, or is damaged. *ret lies in mem, and is the caller's to wipe. */

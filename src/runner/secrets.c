@@ -154,9 +154,15 @@ int secrets_tell_box(const struct run_secrets *all, int control, char *why, size
     struct arena mem = {0};
     bool told = true;
     for (uint32_t i = 0; told && i < all->secrets_n; i++) {
-        struct pair v = runsecrets_variable(all, i, /* boxed= */ true, &mem);
-        const char *packet = arena_printf(&mem, "%c" BYTES_FMT "=" BYTES_FMT, BOXCALL_SET,
-                                          BYTES_ARG(v.key), BYTES_ARG(v.value));
+        const struct run_secret *s = &all->secrets[i];
+        bool word = bytes_starts(s->use.name, bytes_str("<"));
+        struct pair v = word ? (struct pair){s->use.name, s->value}
+                             : runsecrets_variable(all, i, /* boxed= */ true, &mem);
+        if (v.key.len == 0) /* a mount has it */
+            continue;
+        const char *packet =
+            arena_printf(&mem, "%c" BYTES_FMT "=" BYTES_FMT, word ? BOXCALL_WORD : BOXCALL_SET,
+                         BYTES_ARG(v.key), BYTES_ARG(v.value));
         told = send(control, packet, strlen(packet), MSG_NOSIGNAL) > 0;
     }
     if (!told)

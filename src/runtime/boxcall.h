@@ -6,6 +6,7 @@
  * there, with its user, capabilities, control groups and calls, and nothing has to be entered from outside.
  *
  *     to kith-init      BOXCALL_SET      the first connection, and "NAME=VALUE": all that is run has this variable
+ *                       BOXCALL_WORD     likewise, "NAME=WORD": an argument NAME is replaced by all its words
  *                       BOXCALL_GO       the first connection: start the service's program
  *                       BOXCALL_RUN      and "PROGRAM\0ARGUMENT\0...", with descriptors 0, 1 and 2: run this, too
  *     to kith-run       BOXCALL_UP       it runs
@@ -26,6 +27,7 @@
 
 enum boxcall {
     BOXCALL_SET = 's',
+    BOXCALL_WORD = 'w',
     BOXCALL_GO = 'g',
     BOXCALL_RUN = 'r',
     BOXCALL_UP = 'u',

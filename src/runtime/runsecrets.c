@@ -9,13 +9,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define HELD_MAX (2 << 20) /* struct run_secrets with all its bounds reached stays below */
+#define HELD_MAX (16 << 20) /* struct run_secrets with all its bounds reached stays below */
 
 const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem)
 {
     for (uint32_t i = 0; i < all->secrets_n; i++) {
         const struct run_secret *s = &all->secrets[i];
-        if (!s->use.file && s->value.len > 0 && memchr(s->value.data, 0, s->value.len) != NULL)
+        if (s->use.variable.len && !s->use.file && s->value.len > 0 &&
+            memchr(s->value.data, 0, s->value.len) != NULL)
             return arena_printf(mem,
                                 "the secret " BYTES_FMT " has a zero byte, which no variable can "
                                 "hold: write " BYTES_FMT ": {file: " BYTES_FMT "}",
@@ -89,7 +90,7 @@ struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, 
     if (s->use.file) {
         const char *folder = boxed ? RUNSECRETS_BOXED : runsecrets_folder(&all->instance, mem);
         value = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(s->use.name)));
-    } else if (value.len > 0 && value.data[value.len - 1] == '\n') {
+    } else if (s->use.name.len && value.len > 0 && value.data[value.len - 1] == '\n') {
         value.len -= value.len > 1 && value.data[value.len - 2] == '\r' ? 2 : 1;
     }
     return (struct pair){.key = s->use.variable, .value = value};
@@ -103,6 +104,8 @@ void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, st
     for (uint32_t k = 0; k < all->secrets_n; k++) {
         struct pair variable = runsecrets_variable(all, k, /* boxed= */ false, mem);
         uint32_t i = 0;
+        if (variable.key.len == 0)
+            continue;
         while (i < intent->env_n && !bytes_equal(env[i].key, variable.key))
             i++;
         env[i] = variable;

@@ -4,6 +4,7 @@
 #include "spec/edge_keys.h"
 #include "spec/service_check.h"
 #include "spec/service_keys.h"
+#include "spec/stack_keys.h"
 
 /* The services of a file while it is checked as a whole. */
 struct file {
@@ -56,11 +57,13 @@ static void read_document(struct file *f, const struct yaml_node *document)
         return;
     }
     if (is_compose(document)) {
-        spec_error(f->c->errors, document->at,
-                   "this is a Compose file: `kith import compose FILE` makes a service file of it");
+        spec_error(
+            f->c->errors, document->at,
+            "this is a Compose file: `kith deploy -f FILE` runs it, and `kith import compose FILE` makes a service file of it");
         return;
     }
     schema_read(f->c, &service_schema, document, spec);
+    stack_keys_complete(f->c, spec, document);
     service_check(f->c, spec, document);
     if (!spec->name.len)
         return;

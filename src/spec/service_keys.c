@@ -17,6 +17,7 @@
 #include "spec/secret_keys.h"
 #include "spec/service_file.h"
 #include "spec/signals.h"
+#include "spec/stack_keys.h"
 #include "spec/units.h"
 
 #include <signal.h>
@@ -310,7 +311,7 @@ static const struct schema_key sla_keys[] = {
 static const struct schema sla_schema = {"a promise", "sla.", TABLE(sla_keys)};
 
 static const struct schema_key service_keys[] = {
-    {"service", "service: NAME", SCHEMA_NAME, .required = true, FIELD(service_spec, name)},
+    {"service", "service: NAME", SCHEMA_CUSTOM, .required = true, .read = stack_keys_read_name},
     {"count", "count: 3, or count: every for one per host", SCHEMA_CUSTOM, .read = read_count,
      .max = SERVICE_FILE_MAX_COUNT},
     {"run", "run: {exec: [prog, arg]}", SCHEMA_MAP, .required = true, .sub = &run_schema},
@@ -322,6 +323,9 @@ static const struct schema_key service_keys[] = {
      .max_items = SERVICE_SPEC_NEEDS_MAX_ITEMS},
     {"wants", "wants: [cache]", SCHEMA_CUSTOM, .read = edge_keys_read_wants,
      .max_items = SERVICE_SPEC_WANTS_MAX_ITEMS},
+    {"stack", "stack: shop", SCHEMA_CUSTOM, .read = stack_keys_read_stack},
+    {"depends_on", "depends_on: {db: healthy}", SCHEMA_CUSTOM, .read = stack_keys_read_depends_on,
+     .max_items = SERVICE_SPEC_DEPENDS_ON_MAX_ITEMS},
     {"check", "check: {http: /, port: http}", SCHEMA_MAP, FIELD(service_spec, check),
      .sub = &check_schema},
     {"startup", "startup: {http: /started, fail: 60}", SCHEMA_CUSTOM,

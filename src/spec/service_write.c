@@ -13,6 +13,7 @@
 #include "spec/secret_keys.h"
 #include "spec/service_keys.h"
 #include "spec/signals.h"
+#include "spec/stack_keys.h"
 #include "spec/units.h"
 #include "spec/yaml_write.h"
 
@@ -417,7 +418,7 @@ static void write_sla(struct buf *out, const struct sla_spec *s)
 
 void service_write(struct buf *out, const struct service_spec *s)
 {
-    buf_printf(out, "service: " BYTES_FMT "\n", BYTES_ARG(s->name));
+    stack_keys_write(out, s);
     if (s->job.kind != JOB_KIND_NONE)
         write_job(out, &s->job);
     else if (s->every_host)

@@ -5,8 +5,6 @@
 #include <libfyaml.h>
 #include <string.h>
 
-#define ANCHORS_MAX 64
-
 /* ---- the tree ---- */
 
 struct builder {
@@ -22,12 +20,6 @@ struct builder {
     struct spec_at key_at;
     struct spec_at last; /* where something stood last: for what has no place of its own */
     uint32_t nodes;
-    bool shared; /* anchors and aliases are heeded: */
-    struct anchor {
-        struct bytes name;
-        const struct yaml_node *node;
-    } anchors[ANCHORS_MAX];
-    uint32_t anchors_n;
 };
 
 static struct spec_at place(struct builder *b, struct fy_event *event)
@@ -98,59 +90,6 @@ static int attach(struct builder *b, struct yaml_node *node)
     return 0;
 }
 
-static struct bytes anchor_name(struct builder *b, struct fy_token *token)
-{
-    size_t len = 0;
-    const char *text = fy_token_get_text(token, &len);
-
-    return arena_bytes(b->mem, bytes_of(text, text ? len : 0));
-}
-
-/* Where a node has an anchor. The last one of a name counts, which is looked for first. */
-static void remember(struct builder *b, struct fy_event *event, const struct yaml_node *node)
-{
-    struct fy_token *token = fy_event_get_anchor_token(event);
-
-    if (token && b->anchors_n < ANCHORS_MAX)
-        b->anchors[b->anchors_n++] = (struct anchor){anchor_name(b, token), node};
-}
-
-static void count_nodes(struct builder *b, const struct yaml_node *node)
-{
-    for (const struct yaml_node *i = node->items; i && b->nodes <= YAML_MAX_NODES; i = i->next) {
-        b->nodes++;
-        count_nodes(b, i);
-    }
-}
-
-/* A node with the same items. */
-static int add_alias(struct builder *b, struct fy_event *event)
-{
-    struct bytes name = anchor_name(b, event->alias.anchor);
-    struct yaml_node *node = arena_alloc(b->mem, sizeof(*node));
-    struct spec_at at = place(b, event);
-    uint32_t k = b->anchors_n;
-
-    while (k > 0 && !bytes_equal(b->anchors[k - 1].name, name))
-        k--;
-    for (uint32_t i = 0; k > 0 && i < b->depth; i++) {
-        if (b->open[i] == b->anchors[k - 1].node) {
-            spec_error(b->errors, at, "*" BYTES_FMT " stands in itself", BYTES_ARG(name));
-            return SPEC_BAD;
-        }
-    }
-    if (k == 0 || (b->depth && b->open[b->depth - 1]->kind == YAML_MAP && !b->has_key)) {
-        spec_error(b->errors, at, "there is no &" BYTES_FMT " before it, or it is a key",
-                   BYTES_ARG(name));
-        return SPEC_BAD;
-    }
-    *node = *b->anchors[k - 1].node;
-    node->next = NULL;
-    node->at = at;
-    count_nodes(b, node);
-    return attach(b, node);
-}
-
 static bool expects_key(const struct builder *b)
 {
     return b->depth && b->open[b->depth - 1]->kind == YAML_MAP && !b->has_key;
@@ -174,7 +113,6 @@ static int open_collection(struct builder *b, struct fy_event *event, enum yaml_
     }
     b->open[b->depth] = node;
     b->ends[b->depth++] = &node->items;
-    remember(b, event, node);
     return 0;
 }
 
@@ -259,13 +197,12 @@ static int add_scalar(struct builder *b, struct fy_event *event)
     node->text = text;
     node->block = style == FYSS_LITERAL || style == FYSS_FOLDED;
     node->plain = style == FYSS_PLAIN;
-    remember(b, event, node);
     return attach(b, node);
 }
 
 static int refuse_decoration(struct builder *b, struct fy_event *event)
 {
-    if (!b->shared && (event->type == FYET_ALIAS || fy_event_get_anchor_token(event))) {
+    if (event->type == FYET_ALIAS || fy_event_get_anchor_token(event)) {
         spec_error(b->errors, place(b, event),
                    "anchors (&) and aliases (*) are not supported: write the value out");
         return SPEC_BAD;
@@ -284,7 +221,7 @@ static int add_event(struct builder *b, struct fy_event *event)
         place(b, event);
         return 0;
     case FYET_ALIAS:
-        return refuse_decoration(b, event) ? SPEC_BAD : add_alias(b, event);
+        return refuse_decoration(b, event);
     case FYET_SCALAR:
         return refuse_decoration(b, event) ? SPEC_BAD : add_scalar(b, event);
     case FYET_MAPPING_START:
@@ -391,11 +328,10 @@ static int parse(struct builder *b, struct fy_diag *diag)
     return result;
 }
 
-static int parse_text(struct yaml_node **ret, struct bytes text, bool shared, struct arena *mem,
-                      struct spec_errors *errors)
+int yaml_parse(struct yaml_node **ret, struct bytes text, struct arena *mem,
+               struct spec_errors *errors)
 {
-    struct builder b = {
-        .mem = mem, .errors = errors, .text = text, .last = {1, 1}, .shared = shared};
+    struct builder b = {.mem = mem, .errors = errors, .text = text, .last = {1, 1}};
     struct fy_diag_cfg config;
 
     *ret = NULL;
@@ -419,18 +355,6 @@ static int parse_text(struct yaml_node **ret, struct bytes text, bool shared, st
     if (!result)
         *ret = b.documents;
     return result;
-}
-
-int yaml_parse(struct yaml_node **ret, struct bytes text, struct arena *mem,
-               struct spec_errors *errors)
-{
-    return parse_text(ret, text, /* shared= */ false, mem, errors);
-}
-
-int yaml_parse_shared(struct yaml_node **ret, struct bytes text, struct arena *mem,
-                      struct spec_errors *errors)
-{
-    return parse_text(ret, text, /* shared= */ true, mem, errors);
 }
 
 /* ---- looking ---- */

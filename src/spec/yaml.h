@@ -6,8 +6,8 @@
  *
  * - UTF-8 only, no control characters; at most YAML_MAX_BYTES, YAML_MAX_NODES, YAML_MAX_DEPTH.
  * - A key is text and stands once in its map.
- * - No anchors and aliases (but for yaml_parse_shared()), nor tags: nobody needs them in files this small, and an alias
- * is how a page of text becomes a gigabyte of values.
+ * - No anchors and aliases, nor tags: nobody needs them in files this small, and an alias is
+ *   how a page of text becomes a gigabyte of values.
  *
  * Scalars stay text, whether quoted or not: 1.10 is "1.10" until a schema asks for a number. Only a
  * plain nothing, ~ or null is YAML_NULL.
@@ -38,11 +38,6 @@ struct yaml_node {
  * the errors say why. */
 int yaml_parse(struct yaml_node **ret, struct bytes text, struct arena *mem,
                struct spec_errors *errors);
-
-/* The same, and anchors and aliases mean what they do in YAML: for files of others. What an alias stands for counts
- * each time. */
-int yaml_parse_shared(struct yaml_node **ret, struct bytes text, struct arena *mem,
-                      struct spec_errors *errors);
 
 const char *yaml_kind_name(enum yaml_kind kind); /* "text", "a list", ... */
 

@@ -59,6 +59,7 @@ struct members;
 #define FEATURE_ROTATION    3 /* new keys of ring and issuer, tables rotation and rotated */
 #define FEATURE_REALMS      3 /* table realm */
 #define FEATURE_BATCHES     3 /* tables batch and decision, the commands rename and collect */
+#define FEATURE_STACKS      4 /* table stack, rules on stacks */
 #define FEATURE_CROSSING    3 /* topic_message.abroad */
 #define FEATURE_RENEWALS    4 /* message confirm_renewal, keys_ask.ending */
 #define FEATURE_NAME_LEASES 4 /* claim_lease.name_key */

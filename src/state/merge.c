@@ -10,6 +10,7 @@
 #include "wire/gen/holder.h"
 #include "wire/gen/rotation.h"
 #include "wire/gen/secret.h"
+#include "wire/gen/stack.h"
 
 #include <assert.h>
 #include <string.h>
@@ -54,6 +55,7 @@ static const struct table_law laws[] = {
     [TABLE_ID_DECISION] = {&decision_row_struct, RULE_MAJOR, false, 1, 32},
     [TABLE_ID_VOTERS] = {&voters_row_struct, RULE_MAJOR, false, 1, 32},
     [TABLE_ID_SECRET] = {&secret_row_struct, RULE_MAJOR, true, 1, 64},
+    [TABLE_ID_STACK] = {&stack_row_struct, RULE_STAMP, false, 2, STATE_KEY_MAX},
     [TABLE_ID_SEALING_KEY] = {&sealing_key_row_struct, RULE_STAMP, false, 65, 65},
     [TABLE_ID_PAST_EDGES] = {&past_edges_row_struct, RULE_STAMP, false, 16, 16},
     [TABLE_ID_ROTATION] = {/* by key */ NULL, RULE_MAJOR, false, 1, 32},

@@ -23,6 +23,7 @@ kith_view = static_library(
         'service_fields.c',
         'session_fields.c',
         'sla_report.c',
+        'stack_fields.c',
         'tone.c',
         'view.c',
         'view_alerts.c',

@@ -15,6 +15,7 @@
 #include "view/secret_fields.h"
 #include "view/service_fields.h"
 #include "view/session_fields.h"
+#include "view/stack_fields.h"
 #include "wire/gen/alert.h"
 #include "wire/gen/client.h"
 #include "wire/gen/key.h"
@@ -391,6 +392,8 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_AUDIT_VERDICTS, .list = "logs", .columns = &audit_verdict_columns},
     {.kind = WIRE_RESIDENCY_REPORT, .list = "items", .columns = &residency_item_columns},
     {.kind = WIRE_ROTATION_INFO, .columns = &rotation_columns},
+    {.kind = WIRE_STACK_LIST, .list = "stacks", .columns = &stack_columns},
+    {.kind = WIRE_DEPLOY_PLAN, .list = "steps", .columns = &plan_step_columns},
     {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
     {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},
     {.kind = WIRE_FLAG_LIST, .list = "flags", .columns = &flag_columns},

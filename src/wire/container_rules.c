@@ -3,6 +3,7 @@
 #include "base/capabilities.h"
 #include "base/label.h"
 #include "base/relpath.h"
+#include "base/stack_names.h"
 #include "base/volume_names.h"
 
 #include <stdarg.h>
@@ -96,7 +97,7 @@ static bool check_source(const struct mount_spec *m, struct buf *why)
     case MOUNT_KIND_DEVICE:
         return (m->host.len && m->type.len) || refuse(why, "a device needs a type of file system");
     case MOUNT_KIND_SECRET:
-        return label_ok(m->secret) ||
+        return label_ok(m->secret) || bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)) ||
                refuse(why, "a secret's name has lower case letters, digits and inner hyphens");
     }
     return false;

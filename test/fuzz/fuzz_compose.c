@@ -1,6 +1,9 @@
 /* Any bytes as a Compose project: the result is a model or an error, never a crash or unbounded growth.
  * A form feed separates the files: compose.yaml, then the one text that every other path contains. */
+#include "compose/flat.h"
 #include "compose/model_json.h"
+#include "compose/origin.h"
+#include "compose/translate.h"
 
 #include <assert.h>
 #include <string.h>
@@ -24,6 +27,25 @@ static enum compose_file_type file_type(void *arg, const char *path)
     return (enum compose_file_type)(strlen(path) % 4);
 }
 
+/* What is translated without an error fits the wire, which encoding asserts. */
+static void use(struct compose_context *c, const struct compose_project *project)
+{
+    struct translated services;
+    struct flat_services flat;
+    struct buf out = {0};
+
+    json_decref(compose_model_json(project, c->mem));
+    (void)compose_origin(project, c->mem);
+    if (compose_translate(&services, c, project, &(struct translate_options){0})) {
+        for (uint32_t i = 0; i < services.count; i++) {
+            service_spec_encode(&out, &services.specs[i]);
+            bundle_encode(&out, &services.bundles[i]);
+        }
+    }
+    (void)compose_flatten(&flat, c, project, NULL, 0);
+    buf_deinit(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const uint8_t *split = size ? memchr(data, '\f', size) : NULL;
@@ -43,7 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     assert(loaded == (c.errors.len == 0));
     if (loaded)
-        json_decref(compose_model_json(&project, &mem));
+        use(&c, &project);
     compose_context_deinit(&c);
     arena_deinit(&mem);
     return 0;

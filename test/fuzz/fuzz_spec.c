@@ -2,7 +2,6 @@
  * either "fine" or what is wrong, and what was fine fits into a record. */
 #include "spec/alert_file.h"
 #include "spec/batch_file.h"
-#include "spec/compose.h"
 #include "spec/config.h"
 #include "spec/encoding.h"
 #include "spec/scenario.h"
@@ -72,42 +71,6 @@ static void read_batch(struct bytes text)
     arena_deinit(&mem);
 }
 
-static const char *variable(void *arg, const char *name)
-{
-    (void)arg;
-    return name[0] == 'A' ? "${A}:-x" : NULL;
-}
-
-static bool read_beside(void *arg, const char *path, struct buf *ret)
-{
-    buf_append(ret, ((struct bytes *)arg)->data, ((struct bytes *)arg)->len);
-    return path[0] == '/';
-}
-
-/* What comes of it may be refused, as a name that is too long, but is always a text that can be read. */
-static void read_compose(struct bytes text)
-{
-    struct compose_world world = {"/app", variable, read_beside, &text};
-    struct arena mem = {0};
-    struct spec_errors errors;
-    struct compose compose;
-    struct service_file file;
-    struct buf out = {0};
-
-    spec_errors_init(&errors, "fuzz", text, &mem);
-    int result = compose_read(&compose, text, &world, &mem, &errors);
-
-    assert(result == (errors.count ? SPEC_BAD : 0));
-    for (uint32_t i = 0; !result && i < compose.count; i++) {
-        buf_reset(&out);
-        service_write(&out, &compose.specs[i]);
-        spec_errors_init(&errors, "fuzz", buf_bytes(&out), &mem);
-        (void)service_file_read(&file, buf_bytes(&out), &mem, &errors);
-    }
-    buf_deinit(&out);
-    arena_deinit(&mem);
-}
-
 static void read_others(struct bytes text)
 {
     struct arena mem = {0};
@@ -135,7 +98,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buf_deinit(&plain);
     read_alerts(bytes_of(data, size));
     read_batch(bytes_of(data, size));
-    read_compose(bytes_of(data, size));
     read_others(bytes_of(data, size));
     return 0;
 }

@@ -19,6 +19,7 @@ kith_api_v1_sources = files(
     'native_routes.c',
     'pick.c',
     'secrets.c',
+    'stacks.c',
     'targets.c',
     'verbs.c',
 )

@@ -101,6 +101,8 @@ void native_check_heal_flows(struct exchange *x);
 void native_conflicts(struct exchange *x);
 void native_data(struct exchange *x);
 void native_secrets(struct exchange *x);
+void native_stacks(struct exchange *x);
+void native_stack(struct exchange *x);
 void native_rotation(struct exchange *x);
 
 /* audit.c */
@@ -110,6 +112,7 @@ void native_audit_settings(struct exchange *x);
 void native_audit_on(struct exchange *x);
 void native_audit_off(struct exchange *x);
 void native_drop_secret(struct exchange *x);
+void native_remove_stack(struct exchange *x); /* `volumes` */
 void native_residency(struct exchange *x);
 void native_bridges(struct exchange *x);
 void native_bridge(struct exchange *x);

@@ -17,6 +17,10 @@ const struct native_verb native_verbs[] = {
     {"rtt", METHOD_GET, "/api/v1/members/:/rtt", NULL},
     NOT_HERE("probe", "tells what is wrong on the way from where the person is: a peer that "
                       "answers cannot see that"),
+    {"stacks", METHOD_GET, "/api/v1/stacks", NULL},
+    {"ps", METHOD_GET, "/api/v1/stacks/:", NULL},
+    {"down", METHOD_DELETE, "/api/v1/stacks/:", NULL},
+    NOT_HERE("deploy", "reads the files of a project on the user's machine"),
     NOT_HERE("compose config", "reads the files of a project on the user's machine"),
     NOT_HERE("compose keys", "prints a page of the manual"),
     {"validate", METHOD_POST, "/api/v1/validate", NULL},

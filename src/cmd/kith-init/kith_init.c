@@ -11,6 +11,7 @@
  * It is linked statically, since the image may have no libraries or others.
  */
 #include "cmd/kith-init/kith_init_call.h"
+#include "cmd/kith-init/sealed_words.h"
 #include "runtime/boxcall.h"
 
 #include <dirent.h>
@@ -70,8 +71,7 @@ static pid_t start(char **argv, int owner)
     if (pid == 0) {
         setpgid(0, 0);
         call_free_signals();
-        execvp(argv[0], argv);
-        call_tell_failure(failure[1], argv[0]);
+        call_tell_failure(failure[1], sealed_words_exec(argv));
         _exit(127);
     }
     if (pid < 0) {
@@ -224,12 +224,14 @@ static void read_owner(struct init *n)
     static char packet[BOXCALL_MAX + 1];
     ssize_t got;
     while ((got = recv(n->owner, packet, BOXCALL_MAX, MSG_DONTWAIT)) > 0 &&
-           packet[0] == BOXCALL_SET) {
+           (packet[0] == BOXCALL_SET || packet[0] == BOXCALL_WORD)) {
         packet[got] = '\0';
         char *equals = strchr(packet, '=');
         if (equals != NULL)
             *equals = '\0';
-        if (equals == NULL || setenv(packet + 1, equals + 1, /* overwrite= */ 1) != 0)
+        if (equals == NULL ||
+            (packet[0] == BOXCALL_WORD ? !sealed_words_add(packet + 1, equals + 1)
+                                       : setenv(packet + 1, equals + 1, /* overwrite= */ 1) != 0))
             _exit(1);
     }
     if (got > 0)
@@ -295,7 +297,8 @@ static int become_program(struct init *n, char **argv)
         if (isatty(0))
             ioctl(0, TIOCSCTTY, 0);
         call_free_signals();
-        execvp(argv[0], argv);
+        call_tell_failure(n->owner, sealed_words_exec(argv));
+        return 127;
     }
     call_tell_failure(n->owner, argv[0]);
     return 127;

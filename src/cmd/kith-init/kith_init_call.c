@@ -1,5 +1,6 @@
 #include "cmd/kith-init/kith_init_call.h"
 
+#include "cmd/kith-init/sealed_words.h"
 #include "runtime/boxcall.h"
 
 #include <dirent.h>
@@ -90,8 +91,7 @@ static _Noreturn void become(char **argv, const int fds[3], int failure)
         setenv("TERM", "xterm", /* overwrite= */ 0);
     }
     call_free_signals();
-    execvp(argv[0], argv);
-    call_tell_failure(failure, argv[0]);
+    call_tell_failure(failure, sealed_words_exec(argv));
     _exit(127);
 }
 

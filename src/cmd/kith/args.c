@@ -126,6 +126,19 @@ const struct flag args_flags[FLAG_COUNT] = {
                        "variables for the Compose file; may be repeated; default: .env"},
     [FLAG_PROFILE] = {"profile", 0, FLAG_LIST, "PROFILE",
                       "activate a Compose profile; may be repeated"},
+    [FLAG_DRY_RUN] = {"dry-run", 0, FLAG_SWITCH, NULL, "print the plan, and change nothing"},
+    [FLAG_IGNORE] = {"ignore", 0, FLAG_LIST, "KEY",
+                     "deploy without a Compose key that Kith refuses; may be repeated"},
+    [FLAG_PUBLISH] = {"publish", 0, FLAG_LIST, "RULE",
+                      "change published ports: OLD=NEW, +OFFSET, auto or none; may be repeated"},
+    [FLAG_ADOPT] = {"adopt", 0, FLAG_SWITCH, NULL,
+                    "replace a stack that was deployed from another repository or directory"},
+    [FLAG_REMOVE_ORPHANS] = {"remove-orphans", 0, FLAG_SWITCH, NULL,
+                             "remove services that are no longer in the file"},
+    [FLAG_PULL] = {"pull", 0, FLAG_SWITCH, NULL, "resolve the tags of all images again"},
+    [FLAG_DETACH] = {"detach", 'd', FLAG_SWITCH, NULL, "do not wait for the services"},
+    [FLAG_VOLUMES] = {"volumes", 0, FLAG_SWITCH, NULL,
+                      "also remove its volumes and other data, permanently"},
     [FLAG_AUTO] = {"auto", 0, FLAG_TEXT, "CLUSTER",
                    "a third one, which votes: then a takeover needs no person"},
     [FLAG_DRILL] = {"drill", 0, FLAG_DURATION, "TIME",
@@ -327,7 +340,7 @@ static int take_flag(struct args *a, int id, const char *attached, int argc, cha
 /* After these subcommands, -f and --file name a Compose file, as they do for Docker. */
 static int resolve_file_flag(const struct args *a, int id)
 {
-    static const char *const verbs[] = {"compose", "deploy", "down", "import", "ps"};
+    static const char *const verbs[] = {"compose", "deploy", "down", "ps"};
 
     for (size_t i = 0; a->words_n && i < sizeof(verbs) / sizeof(*verbs); i++) {
         if ((id == FLAG_FOLLOW || id == FLAG_FILE) && strcmp(a->words[0], verbs[i]) == 0)

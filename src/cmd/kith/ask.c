@@ -6,6 +6,7 @@
 #include "cmd/kith/compat_0_1.h"
 #include "cmd/kith/folder.h"
 #include "cmd/kith/login/login.h"
+#include "cmd/kith/short_names.h"
 #include "spec/units.h"
 #include "store/identity.h"
 #include "wire/frame.h"
@@ -230,8 +231,12 @@ const void *ask_long(struct kith *k, enum wire_kind kind, const void *request,
     while (a = ask_once(k, kind, request, timeout_ms), worth_again(&a) && ask_now() < deadline_us)
         ask_pause();
     *ret_status = KITH_DONE;
+    k->has_changed |= a.result == KITH_CLIENT_OK && a.kind == WIRE_CHANGED;
     if (a.result == KITH_CLIENT_OK && a.kind == expected)
         return a.answer;
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
+        ((const struct failed *)a.answer)->code == FAIL_CODE_NOT_FOUND)
+        short_names_retry(k);
     *ret_status = explain(k, &a);
     return NULL;
 }

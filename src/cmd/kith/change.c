@@ -51,6 +51,41 @@ static int change(struct kith *k, struct change request)
     return status;
 }
 
+static bool needs(const struct service_graph *graph, const char *from, const char *to)
+{
+    for (uint32_t i = 0; graph && i < graph->edges_n; i++) {
+        if (bytes_equal_str(graph->edges[i].from, from) &&
+            bytes_equal_str(graph->edges[i].to, to) && !graph->edges[i].wants &&
+            !graph->edges[i].held)
+            return true;
+    }
+    return false;
+}
+
+/* A service cannot be stopped or removed while another needs it, so those that need others go first. */
+static void order_users_first(struct kith *k)
+{
+    struct ask a =
+        ask_once(k, WIRE_GET_GRAPH, &(struct get_graph){0}, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    const struct service_graph *graph =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICE_GRAPH ? a.answer : NULL;
+    const char **words = k->args.words;
+
+    for (int i = 0; i < k->args.words_n; i++) {
+        /* Each swap moves to a user of the previous one. The graph has no cycles, so that ends. */
+        for (int j = i + 1, swaps = 0; j < k->args.words_n && swaps < k->args.words_n; j++) {
+            const char *user = words[j];
+
+            if (!needs(graph, user, words[i]))
+                continue;
+            words[j] = words[i];
+            words[i] = user;
+            j = i;
+            swaps++;
+        }
+    }
+}
+
 /* The same for each service that is named: first all of them are asked for, then waited for. One that is refused keeps
  * nobody from the others. */
 static int change_all(struct kith *k, struct change request)
@@ -62,6 +97,8 @@ static int change_all(struct kith *k, struct change request)
 
     if (k->args.words_n == 1)
         return change(k, request);
+    if (request.kind == COMMAND_KIND_RM || request.kind == COMMAND_KIND_STOP)
+        order_users_first(k);
     request.cascade = args_has(&k->args, FLAG_CASCADE);
     for (int i = 0; i < k->args.words_n; i++) {
         name(&request, kith_word(k, i));

@@ -38,7 +38,7 @@ static struct compose_list list_flag(const struct kith *k, enum flag_id id)
     return (struct compose_list){k->args.list[id], k->args.list_n[id]};
 }
 
-static struct compose_options compose_options_of(const struct kith *k, struct arena *mem)
+struct compose_options compose_options_of(const struct kith *k, struct arena *mem)
 {
     char here[PATH_MAX];
 
@@ -53,7 +53,7 @@ static struct compose_options compose_options_of(const struct kith *k, struct ar
     };
 }
 
-static int compose_report(struct compose_context *c, const char *consequence)
+int compose_report(struct compose_context *c, const char *consequence)
 {
     char *rest = arena_str(c->mem, buf_bytes(&c->warnings));
 

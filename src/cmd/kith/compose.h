@@ -8,6 +8,13 @@
     (FLAG_BIT(FLAG_COMPOSE_FILE) | FLAG_BIT(FLAG_STACK) | FLAG_BIT(FLAG_ENV_FILE) |                \
      FLAG_BIT(FLAG_PROFILE))
 
+/* With this process's files, environment and working directory. */
+struct compose_options compose_options_of(const struct kith *k, struct arena *mem);
+
+/* Prints the warnings and errors that the context has collected, and empties it. KITH_FAILED if there were errors:
+ * `consequence` is then the last line. */
+int compose_report(struct compose_context *c, const char *consequence);
+
 int kith_compose_config(struct kith *k);
 int kith_compose_keys(struct kith *k);
 

@@ -2,6 +2,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/files.h"
 #include "cmd/kith/logs.h"
+#include "cmd/kith/one_off.h"
 #include "view/job_fields.h"
 
 #include <string.h>
@@ -141,7 +142,11 @@ int kith_run(struct kith *k)
 {
     struct run r = {.service = bytes_str(kith_word(k, 0))};
     struct arena mem = {0};
-    int status = is_name(kith_word(k, 0)) ? KITH_DONE : apply(k, &mem, &r.service);
+    bool one_off = kith_word(k, 1) != NULL;
+    int status = one_off                    ? one_off_create(k, &mem, &r.service)
+                 : is_name(kith_word(k, 0)) ? KITH_DONE
+                                            : apply(k, &mem, &r.service);
+    bool created = one_off && status == KITH_DONE;
     const struct job_begun *begun =
         status ? NULL : ask(k, WIRE_RUN_JOB, &(struct run_job){r.service}, WIRE_JOB_BEGUN, &status);
 
@@ -149,6 +154,8 @@ int kith_run(struct kith *k)
         r.id = ulid_text(&begun->id);
         status = follow(k, &r);
     }
+    if (created)
+        one_off_remove(k, r.service);
     arena_deinit(&mem);
     return status;
 }

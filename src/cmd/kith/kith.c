@@ -4,6 +4,7 @@
 #include "cmd/kith/kith.h"
 
 #include "cmd/kith/help.h"
+#include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
 #include "pki/keys.h"
 
@@ -87,7 +88,12 @@ static int run(struct kith *k, int argc, char **argv, struct buf *why)
         return kith_usage(
             k, "-o csv is for `kith plot` and `kith earn`: write table, wide, json or yaml");
     drop_name(&k->args, words);
-    return k->verb->run(k);
+    struct arena names = {0};
+    int status = short_names_resolve(k, &names);
+
+    status = status ? status : k->verb->run(k);
+    arena_deinit(&names);
+    return status;
 }
 
 int main(int argc, char **argv)

@@ -21,6 +21,7 @@ struct kith {
     char **argv;                /* as main() has it */
     struct kith_client *client; /* opened by the first request */
     const char *token;          /* to ask with; NULL: as cmd/kith/login/login.h says */
+    bool has_changed;           /* a host has accepted a command of this process */
     struct buf out;             /* what kith_print() writes */
     struct arena mem;           /* of answers; a loop resets it between requests */
 };

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/stacks.h"
 #include "view/safe.h"
 #include "wire/frame.h"
 
@@ -18,7 +19,7 @@
 /* One instance. */
 struct source {
     char name[80];    /* as the peer is asked for it: its id, or what a person wrote */
-    char label[160];  /* before each of its lines; empty: there is no other */
+    char label[240];  /* before each of its lines; empty: there is no other */
     char waits[160];  /* why it has not started; empty: it has */
     uint64_t next;    /* where to read on */
     struct buf begun; /* a line that has no end yet */
@@ -28,7 +29,8 @@ struct source {
 struct sources {
     struct source *items;
     size_t count;
-    const char *service; /* whose instances they are; NULL: it is one that was named itself */
+    const char *const *services; /* whose instances they are */
+    uint32_t services_n;         /* 0: it is one that was named itself */
     kith_time looked_us;
     bool found; /* when last looked for, the peer knew the service */
 };
@@ -203,9 +205,9 @@ static bool has(const struct sources *s, const char *name)
 }
 
 /* Adds those that are not there yet. Returns how many. */
-static size_t find(struct kith *k, struct sources *s, bool all)
+static size_t find(struct kith *k, struct sources *s, const char *service, bool all)
 {
-    const struct instances *answer = list(k, s->service, all);
+    const struct instances *answer = list(k, service, all);
     size_t before = s->count;
 
     s->looked_us = ask_now();
@@ -220,7 +222,11 @@ static size_t find(struct kith *k, struct sources *s, bool all)
 
         if (found->state == INSTANCE_STATE_PENDING)
             snprintf(one->waits, sizeof(one->waits), BYTES_FMT, BYTES_ARG(found->reason));
-        if (answer->instances_n > 1 || before > 0)
+        if (s->services_n > 1)
+            snprintf(one->label, sizeof(one->label), BYTES_FMT "/" BYTES_FMT " " BYTES_FMT " | ",
+                     BYTES_ARG(found->service), BYTES_ARG(found->slot),
+                     BYTES_ARG(found->node_name));
+        else if (answer->instances_n > 1 || before > 0)
             snprintf(one->label, sizeof(one->label), BYTES_FMT " " BYTES_FMT " | ",
                      BYTES_ARG(found->node_name), BYTES_ARG(found->slot));
     }
@@ -261,13 +267,13 @@ static int follow(struct kith *k, struct sources *s)
 {
     int status = KITH_DONE;
 
-    while (status == KITH_DONE && (s->service || !all_lost(s))) {
+    while (status == KITH_DONE && (s->services_n || !all_lost(s))) {
         size_t known = s->count;
-        bool look = s->service && ask_now() - s->looked_us > LOOK_AGAIN;
+        bool look = s->services_n && ask_now() - s->looked_us > LOOK_AGAIN;
 
         arena_reset(&k->mem);
-        if (look)
-            find(k, s, /* all= */ false);
+        for (uint32_t i = 0; look && i < s->services_n; i++)
+            find(k, s, s->services[i], /* all= */ false);
         for (size_t i = known; i < s->count; i++)
             read_first(k, &s->items[i], /* whole= */ true);
         if (!read_on(k, s, look))
@@ -300,20 +306,66 @@ static int show(struct kith *k, struct sources *s)
     return status == KITH_DONE && all_lost(s) ? KITH_FAILED : status;
 }
 
+/* The words, or without any the services of the chosen stack. */
+static int name_services(struct kith *k, struct sources *s, struct arena *mem)
+{
+    int status = KITH_DONE;
+    const struct stack_info *stack = k->args.words_n ? NULL : stacks_require(k, NULL, &status);
+
+    *s = (struct sources){.services = k->args.words, .services_n = (uint32_t)k->args.words_n};
+    if (!stack)
+        return status;
+    const char **names = arena_array(mem, stack->services_n, sizeof(*names));
+
+    for (; s->services_n < stack->services_n; s->services_n++)
+        names[s->services_n] = arena_str(mem, stack->services[s->services_n].service);
+    s->services = names;
+    return s->services_n ? KITH_DONE : kith_failed("the stack has no services");
+}
+
 int kith_logs(struct kith *k)
 {
-    struct sources s = {.service = kith_word(k, 0)};
+    struct arena mem = {0};
+    struct sources s = {0};
 
     if (k->args.format != VIEW_TABLE && k->args.format != VIEW_WIDE)
         return kith_usage(k, "logs are what a program printed: they come as they are, without -o");
-    if (!find(k, &s, /* all= */ false) && (!s.found || !find(k, &s, /* all= */ true))) {
-        add(&s, s.service); /* an instance, or nothing: the peer says so */
-        s.service = NULL;
-    }
-    int status = show(k, &s);
+    int status = name_services(k, &s, &mem);
 
+    for (uint32_t i = 0; status == KITH_DONE && i < s.services_n; i++) {
+        const char *name = s.services[i];
+
+        if (find(k, &s, name, /* all= */ false) ||
+            (s.found && find(k, &s, name, /* all= */ true)) || (s.found && s.services_n > 1))
+            continue;
+        add(&s, name); /* an instance, or nothing: the peer says so */
+        s.services_n -= s.services_n == 1;
+    }
+    if (status == KITH_DONE)
+        status = show(k, &s);
     for (size_t i = 0; i < s.count; i++)
         buf_deinit(&s.items[i].begun);
     mem_free(s.items);
+    arena_deinit(&mem);
     return status;
+}
+
+void logs_tell_last(struct kith *k, const struct ulid *instance, struct bytes label, uint32_t lines)
+{
+    struct ulid_text id = ulid_text(instance);
+    const struct logs *answer = ask_quietly(k, &(struct get_logs){.instance = bytes_str(id.s)});
+    struct bytes text = answer ? last_lines(answer->data, lines) : (struct bytes){0};
+    struct buf report = {0};
+
+    while (text.len) {
+        const uint8_t *end = memchr(text.data, '\n', text.len);
+        size_t len = end ? (size_t)(end - text.data) : text.len;
+
+        buf_printf(&report, BYTES_FMT " | ", BYTES_ARG(label));
+        safe_lines(&report, bytes_of(text.data, len));
+        buf_byte(&report, '\n');
+        text = bytes_of(text.data + len + (end != NULL), text.len - len - (end != NULL));
+    }
+    kith_tell_report(&report);
+    buf_deinit(&report);
 }

@@ -5,4 +5,8 @@
 /* Adds what a program printed to k->out: a terminal gets harmless text, a file or pipe the bytes as they are. */
 void logs_put(struct kith *k, struct bytes data);
 
+/* Prints the last lines of an instance on stderr, each after `label`. It prints nothing if they cannot be read. */
+void logs_tell_last(struct kith *k, const struct ulid *instance, struct bytes label,
+                    uint32_t lines);
+
 #endif

@@ -27,10 +27,10 @@ static const struct verb verbs[] = {
      kith_probe},
     {"validate", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, 0,
      "check service files (- is standard input); asks no peer", NULL, kith_validate},
-    {"import compose", "FILE", 1, 1, 0,
+    {"import compose", "FILE...", 1, ARGS_LIST_MAX, F(ENV_FILE) | F(PROFILE),
      "a Compose file as a service file, on standard output; asks no peer",
      "What has no counterpart is left out: that is said on standard error, and in the file. Variables are those of the environment\n"
-     "and of .env beside the file.\n",
+     "and of .env beside the file. Services get the host's network and keep their names; `kith deploy` runs the file as it is.\n",
      kith_import_compose},
     {"diff", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, 0, "what `kith apply` would change",
      "Each service as it is and as it would be, with - before what goes and + before what comes. Changes nothing.\n",
@@ -46,7 +46,7 @@ static const struct verb verbs[] = {
      "On a terminal it goes on until Ctrl-C; else it is one picture. CPU of a host is of all its processors, that of an instance of\n"
      "one. Values are of the last 10 seconds. -n N shows so many of each.\n",
      kith_top},
-    {"plot", "SERVICE[/SLOT]|HOST FIGURE", 2, 2, F(SINCE), "a figure over time, drawn",
+    {"plot", "SERVICE[/SLOT]|HOST FIGURE", 2, 2, F(STACK) | F(SINCE), "a figure over time, drawn",
      "Of a service or slot: cpu, memory, restarts, checks, check_latency; of a service: healthy, wanted; of a host: cpu,\n"
      "memory, disk, disk_free, cpu_pressure, memory_pressure, io_pressure, net_in, net_out, and of its daemon gossip_in,\n"
      "gossip_out, lookups, commands. --since 6h, up to 60d; else 1h. Not on a terminal it is a table; -o json and csv\n"
@@ -69,9 +69,10 @@ static const struct verb verbs[] = {
      "written as its name ends: .html, .csv or .json. What hosts cost is their tag `cost`, a month, shared by what runs there.\n",
      kith_report},
     {"services", "", 0, 0, 0, "what is wanted and how much of it runs", NULL, kith_services},
-    {"service", "NAME", 1, 1, F(FILE), "everything about one service", NULL, kith_service},
-    {"instances", "[SERVICE]", 0, 1, F(ALL), "what runs where", NULL, kith_instances},
-    {"endpoints", "SERVICE", 1, 1, 0, "where a service answers: its healthy instances", NULL,
+    {"service", "NAME", 1, 1, F(STACK) | F(FILE), "everything about one service", NULL,
+     kith_service},
+    {"instances", "[SERVICE]", 0, 1, F(STACK) | F(ALL), "what runs where", NULL, kith_instances},
+    {"endpoints", "SERVICE", 1, 1, F(STACK), "where a service answers: its healthy instances", NULL,
      kith_endpoints},
     {"lookup", "SERVICE", 1, 1, F(LOOKUP), "where a service answers, out of this host's memory",
      "Asks no peer: reads the file that applications read through libkith, also while the daemon is down, and\n"
@@ -95,19 +96,21 @@ static const struct verb verbs[] = {
      kith_end_session},
     {"ports", "", 0, 0, 0, "list the published ports",
      "PROBLEM names the hosts on which a port does not answer, and the cause.\n", kith_ports},
-    {"forward", "SERVICE[/SLOT] [LOCAL:]PORT", 2, 2, 0,
+    {"forward", "SERVICE[/SLOT] [LOCAL:]PORT", 2, 2, F(STACK),
      "forward a local port to a port of an instance",
      "Listens on 127.0.0.1 until it is interrupted, and carries TCP connections through the cluster connection.\n"
      "LOCAL defaults to PORT; 0 chooses a free one. It needs the same permission as `kith exec`.\n",
      kith_forward},
-    {"jobs", "[NAME]", 0, 1, 0,
+    {"jobs", "[NAME]", 0, 1, F(STACK),
      "what runs at its times: the last run and the next, or one's last runs",
      "RUN is an instance: `kith logs RUN` shows what it printed. RESULT is ok, failed, runs, waits, stopped or lost (with its host).\n",
      kith_jobs},
-    {"run", "JOB|FILE", 1, 1, 0, "run a job now, show its output, and end as it does",
+    {"run", "JOB | FILE | SERVICE -- COMMAND [ARG...]", 1, 200, F(STACK),
+     "run a job now, show its output, and end as it does",
      "The exit status is the job's, or 128 and the signal that ended it. It runs on the host that has most room, and goes on\n"
      "when this is interrupted. The service of a FILE is applied first; one that says nothing of its times runs when it is asked\n"
-     "for. --timeout is for its start.\n",
+     "for. --timeout is for its start. With a COMMAND it runs a one-off container with the settings of a stack's SERVICE,\n"
+     "without standard input, and removes it afterwards.\n",
      kith_run},
     {"scale backtest", "NAME|FILE", 1, 1, F(SINCE) | F(ACK) | F(WAIT),
      "what `scale:` would have done with the work of the last days",
@@ -115,31 +118,34 @@ static const struct verb verbs[] = {
      "short are those with more work than the instances could do. The work is what the history knows: it was done by the\n"
      "instances that there were.\n",
      kith_backtest},
-    {"scale", "NAME N", 2, 2, F(ACK) | F(WAIT) | TERMS, "change how many instances a service has",
-     NULL, kith_scale},
+    {"scale", "NAME N", 2, 2, F(STACK) | F(ACK) | F(WAIT) | TERMS,
+     "change how many instances a service has", NULL, kith_scale},
     {"stop", "NAME... | --all", 0, CHANGE_NAMES_MAX,
-     F(ALL) | F(CASCADE) | F(KEEP_DAEMONS) | F(ACK) | F(WAIT) | TERMS,
+     F(STACK) | F(ALL) | F(CASCADE) | F(KEEP_DAEMONS) | F(ACK) | F(WAIT) | TERMS,
      "stop services until `kith start`, or the whole cluster",
      "With --all every service stops, dependants first, and then the daemons end (unless --keep-daemons);\n"
      "kith waits until that is so, or fails after --timeout (2m).\n",
      kith_stop},
-    {"start", "NAME...", 1, CHANGE_NAMES_MAX, F(ACK) | F(WAIT) | TERMS, "start stopped services",
-     NULL, kith_start},
-    {"restart", "NAME[/SLOT]...", 1, CHANGE_NAMES_MAX, F(EMPTY) | F(ACK) | F(WAIT) | TERMS,
+    {"start", "NAME...", 1, CHANGE_NAMES_MAX, F(STACK) | F(ACK) | F(WAIT) | TERMS,
+     "start stopped services", NULL, kith_start},
+    {"restart", "NAME[/SLOT]...", 1, CHANGE_NAMES_MAX,
+     F(STACK) | F(EMPTY) | F(ACK) | F(WAIT) | TERMS,
      "restart services' instances, one of each at a time, or single ones at once",
      "With --empty a slot whose data are a cache begins again with an empty folder; the former one is kept aside\n"
      "(`kith data`).\n",
      kith_restart},
-    {"rollout", "SERVICE", 1, 1, 0, "how far a change of a service is, and what it waits for",
+    {"rollout", "SERVICE", 1, 1, F(STACK),
+     "how far a change of a service is, and what it waits for",
      "Instances change one at a time, and only while as many are well as were before. A version that does not get well goes back by\n"
      "itself (rollback: 5m in the service file); BACK says why. STATE of a version is good once the service was well with it.\n",
      kith_rollout},
-    {"rollback", "SERVICE", 1, 1, F(ACK) | F(WAIT) | TERMS,
+    {"rollback", "SERVICE", 1, 1, F(STACK) | F(ACK) | F(WAIT) | TERMS,
      "run the version before the present one again",
      "It is applied again, and goes back by itself if it does not get well. The count stays. Once more brings back the one that was left.\n",
      kith_rollback},
     {"rm", "NAME...", 1, CHANGE_NAMES_MAX,
-     F(CASCADE) | F(FORCE) | F(PURGE) | F(ACK) | F(WAIT) | TERMS, "stop services and forget them",
+     F(STACK) | F(CASCADE) | F(FORCE) | F(PURGE) | F(ACK) | F(WAIT) | TERMS,
+     "stop services and forget them",
      "Their data stay, unless --purge says otherwise; that also works after the service is gone. With --force the peer that is asked\n"
      "forgets the service at once, whatever needs it, still runs or cannot be reached; NAME may be an id then.\n",
      kith_rm},
@@ -151,12 +157,12 @@ static const struct verb verbs[] = {
      "effect. It is all or nothing, unless the file says on_failure: stop or continue. It goes on without kith, and without the peer\n"
      "that took it; --wait follows it to its end. docs/changes.md has all keys.\n",
      kith_batch},
-    {"data", "[SERVICE]", 0, 1, F(REMOVE) | F(ACK),
+    {"data", "[SERVICE]", 0, 1, F(STACK) | F(REMOVE) | F(ACK),
      "which data there are of services' slots, and where",
      "CURRENT is what a slot goes on with. The others are kept aside by their hosts, since the slot went on without them;\n"
      "--remove LINEAGE removes such, also at a host that comes back within 30 days.\n",
      kith_data},
-    {"move", "SERVICE[/SLOT] [HOST]", 1, 2, F(EMPTY) | F(ACK) | F(WAIT),
+    {"move", "SERVICE[/SLOT] [HOST]", 1, 2, F(STACK) | F(EMPTY) | F(ACK) | F(WAIT),
      "move a slot to another host, with its data",
      "Without HOST to the one that has most room. The data are brought while the service runs, and once more when it has\n"
      "ended; then it starts there. What goes wrong leaves it where it is: `kith data SERVICE` says how far it is, and why\n"
@@ -171,14 +177,14 @@ static const struct verb verbs[] = {
      "times an hour at most.\n",
      kith_rebalance},
     {"undrain", "HOST", 1, 1, F(ACK) | F(WAIT), "use a host again", NULL, kith_undrain},
-    {"check", "INSTANCE | SERVICE[/SLOT]", 1, 1, 0,
+    {"check", "INSTANCE | SERVICE[/SLOT]", 1, 1, F(STACK),
      "run health checks now: an instance's, or those of all instances",
      "They run on the hosts of the instances, wherever those are, and count as any other result does: state and lookups\n"
      "follow it once as many in a row say so as the service file has for pass and fail. One that is under way is waited\n"
      "for, as long as its own time-out allows and --timeout (2m). Exit status 0: all pass; 1: one fails, or could not be\n"
      "run, and OUTPUT says why.\n",
      kith_check},
-    {"health", "[SERVICE[/SLOT] | HOST | INSTANCE]", 0, 1, F(LIMIT),
+    {"health", "[SERVICE[/SLOT] | HOST | INSTANCE]", 0, 1, F(STACK) | F(LIMIT),
      "how well the cluster or a part of it is: a score, and what it is made of",
      "Of an instance also its uptime and the last 100 results of its checks; a table shows 10 of these, or as many as -n says.\n",
      kith_health},
@@ -191,7 +197,7 @@ static const struct verb verbs[] = {
      "Below each service stands what it uses, with its healthy and its wanted instances; (*) is unfolded elsewhere in the\n"
      "drawing. With SERVICE only what that uses, and what uses it. -o wide shows tables.\n",
      kith_graph},
-    {"impact", "SERVICE | HOST", 1, 1, 0,
+    {"impact", "SERVICE | HOST", 1, 1, F(STACK),
      "what would stop, and what would degrade, if it were lost",
      "EFFECT is down, stops, waits (it runs, but lookups leave it out), restarts (when that is back) or degrades.\n",
      kith_impact},
@@ -205,7 +211,8 @@ static const struct verb verbs[] = {
      "By its id in `kith commands`, `kith blame service` or `kith conflicts`. That is a new command, which can be undone in turn. What\n"
      "has been changed again since is only changed back with --force. Restarts, moves and the removal of data cannot be undone.\n",
      kith_undo},
-    {"blame service", "NAME", 1, 1, F(LIMIT), "who and what changed a service, and because of what",
+    {"blame service", "NAME", 1, 1, F(STACK) | F(LIMIT),
+     "who and what changed a service, and because of what",
      "Oldest first: the commands of people, of scaling and of healing, versions that went back, and slots that got another host.\n"
      "BECAUSE OF is the chain of commands that led to it; -o wide has the id of the first.\n",
      kith_blame},
@@ -224,7 +231,8 @@ static const struct verb verbs[] = {
      "`kith undo` takes that back.\n",
      kith_registry_migrate},
     {"registry", "", 0, 0, 0, "how many rows each table of the registry has", NULL, kith_registry},
-    {"why", "INSTANCE | SERVICE[/SLOT]", 1, 1, 0, "why it is where and what it is", NULL, kith_why},
+    {"why", "INSTANCE | SERVICE[/SLOT]", 1, 1, F(STACK), "why it is where and what it is", NULL,
+     kith_why},
     {"alerts ack", "ID", 1, 1, F(BY), "say that you look after an alert: nobody else is told of it",
      "ID as `kith alerts` prints it, or a beginning of it. It is for this time: when it ends and comes back people are told again.\n"
      "`kith alerts` shows your name; with an operator's key it is the one that the key was made for.\n",
@@ -317,7 +325,7 @@ static const struct verb verbs[] = {
     {"flag apply", "FILE", 1, 1, 0, "put the flags of a file; others stay as they are", NULL,
      kith_flag_apply},
     {"flag rm", "NAME", 1, 1, 0, "remove a flag", NULL, kith_flag_rm},
-    {"why-not", "SERVICE HOST | SERVICE@CLUSTER", 1, 2, 0,
+    {"why-not", "SERVICE HOST | SERVICE@CLUSTER", 1, 2, F(STACK),
      "why a host does not run a service, or another cluster does not find it", NULL, kith_why_not},
     {"what-if", "--lose HOST... | --apply FILE|FOLDER...", 1, ARGS_WORDS_MAX, F(LOSE) | F(APPLY),
      "what would become of their services, or where a file's would go",
@@ -328,13 +336,14 @@ static const struct verb verbs[] = {
      "Of each host alone: how many slots would start elsewhere, and which would be down.\n",
      kith_exposure},
     {"events", "", 0, 0, F(FOLLOW) | F(LIMIT), "what this peer saw happen", NULL, kith_events},
-    {"logs", "SERVICE[/SLOT] | INSTANCE", 1, 1, F(FOLLOW) | F(LIMIT) | F(SINCE) | F(TAIL),
-     "what instances printed",
+    {"logs", "[SERVICE[/SLOT]... | INSTANCE]", 0, ARGS_WORDS_MAX,
+     F(STACK) | F(FOLLOW) | F(LIMIT) | F(SINCE) | F(TAIL), "what instances printed",
      "Of a service with several, each line begins with the host and the slot that it is from; --follow goes on with those\n"
      "that are started later. An instance is given by its id, or a beginning of that which is unique. -n counts lines.\n"
-     "--since goes back for as long as output is kept, and may begin some seconds early.\n",
+     "--since goes back for as long as output is kept, and may begin some seconds early.\n"
+     "Without a name it shows all services of the stack of -p or of the working directory.\n",
      kith_logs},
-    {"exec", "SERVICE[/SLOT] | INSTANCE -- PROGRAM [ARG...]", 2, ARGS_WORDS_MAX, 0,
+    {"exec", "SERVICE[/SLOT] | INSTANCE -- PROGRAM [ARG...]", 2, ARGS_WORDS_MAX, F(STACK),
      "run a program where an instance runs",
      "With the instance's user and variables, on its host, wherever that is. On a terminal it is a terminal there, so that\n"
      "`kith exec db -- sh` is a shell; else standard input, output and errors are its own. Ends with its exit status. All that it\n"
@@ -344,8 +353,8 @@ static const struct verb verbs[] = {
      kith_secret_set_help, kith_secret_set},
     {"secret list", "", 0, 0, 0, "names of secrets, and who uses them", NULL, kith_secret_list},
     {"secret rm", "NAME", 1, 1, 0, "remove a secret that no service uses", NULL, kith_secret_rm},
-    {"profile", "SERVICE[/SLOT] | INSTANCE | kithd[/HOST]...", 1, ARGS_WORDS_MAX, F(FOR) | F(OUT),
-     "where its time goes: processor, waits, memory and I/O",
+    {"profile", "SERVICE[/SLOT] | INSTANCE | kithd[/HOST]...", 1, ARGS_WORDS_MAX,
+     F(STACK) | F(FOR) | F(OUT), "where its time goes: processor, waits, memory and I/O",
      "Samples all that are named at once, for 10s or --for, and names their bottlenecks. kithd is the daemon itself. -o wide shows\n"
      "more. --out FILE.html also writes a page with flame graphs, --out FILE.folded the stacks for other tools: docs/profiler.md.\n",
      kith_profile},

@@ -45,7 +45,8 @@ static int look(struct kith *k, const struct wait *w, struct bytes name, struct 
     } else if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED) {
         const struct failed *f = a.answer;
 
-        if (f->code == FAIL_CODE_NOT_FOUND && w->removed)
+        /* A permission on a stack covers a service only while it exists. */
+        if ((f->code == FAIL_CODE_NOT_FOUND || f->code == FAIL_CODE_NOT_ALLOWED) && w->removed)
             return KITH_DONE;
         if (f->code != FAIL_CODE_NOT_READY && f->code != FAIL_CODE_BUSY)
             return kith_failed(BYTES_FMT, BYTES_ARG(f->text));

@@ -32,7 +32,7 @@ void door_deinit(struct door *d)
 void door_start(struct control *c, const struct turn *t)
 {
     static const enum table_id tables[] = {TABLE_ID_ROLE, TABLE_ID_TOKEN, TABLE_ID_LOGIN,
-                                           TABLE_ID_APP_TOKEN};
+                                           TABLE_ID_APP_TOKEN, TABLE_ID_STACK};
 
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
         struct row row = {0};

@@ -1,12 +1,14 @@
 #include "control/access/required_permissions.h"
 #include "base/capabilities.h"
-#include "control/catalog/spec_fields.h"
 
+#include "base/stack_names.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/bus_series.h"
 #include "control/catalog/service_status.h"
+#include "control/catalog/spec_fields.h"
 #include "control/control_internal.h"
 #include "control/requests/find_instance.h"
+#include "control/stacks/stack_rows.h"
 #include "wire/frame.h"
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
@@ -123,7 +125,8 @@ static bool value_needs(void *arg, const struct spec_value *value)
         NEED_ALL(RUN, NODE);
         break;
     case WIRE_NEEDS_SECRET:
-        NEED(READ, SECRET, *value->text);
+        if (!bytes_starts(*value->text, bytes_str(SEALED_FILE_PREFIX)))
+            NEED(READ, SECRET, *value->text);
         break;
     case WIRE_NEEDS_PUBLISH:
         needs_add(n, ACCESS_RIGHT_WRITE, authority_topics(*value->text));
@@ -141,10 +144,51 @@ static bool value_needs(void *arg, const struct spec_value *value)
     return true;
 }
 
+/* To use a volume or network of another stack, the caller needs that stack's grant. */
+static void shared_needs(struct needs *n, const struct service_spec *spec, enum stack_row_kind kind,
+                         struct bytes name)
+{
+    struct bytes owner = stack_owner(n->turn->state, kind, name, &n->mem);
+    const char *own = arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(spec->stack.name));
+
+    if (owner.len && !bytes_equal(owner, spec->stack.name))
+        NEED(RUN, STACK, owner);
+    else if (!owner.len && spec->stack.name.len && !bytes_starts(name, bytes_str(own)))
+        NEED_ALL(RUN, SERVICE); /* any service may be using it */
+}
+
+static void stack_needs(struct needs *n, const struct service_spec *spec)
+{
+    struct access_object service = authority_one(OBJECT_KIND_SERVICE, spec->name);
+    struct authority_verdict verdict = {0};
+
+    if (spec->stack.name.len) {
+        NEED(RUN, STACK, spec->stack.name);
+        (void)may(n->who, ACCESS_RIGHT_RUN, service, &verdict);
+    }
+    /* No rule on its stack covers the name of a service that does not exist yet, but a deny on the name counts. */
+    bool denied = verdict.role.len && verdict.rule.may == ACCESS_RIGHT_DENY &&
+                  verdict.rule.on.kind == OBJECT_KIND_SERVICE && verdict.rule.on.name.len;
+
+    if (!spec->stack.name.len || denied || catalog_find(&n->control->context.catalog, spec->name))
+        needs_add(n, ACCESS_RIGHT_RUN, service);
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (m->kind == MOUNT_KIND_VOLUME)
+            shared_needs(n, spec, STACK_VOLUME, m->volume);
+    }
+    for (uint32_t k = 0; k < spec->network.networks_n; k++)
+        shared_needs(n, spec, STACK_NETWORK, spec->network.networks[k].name);
+    if (spec->network.service.len &&
+        catalog_find(&n->control->context.catalog, spec->network.service))
+        NEED(RUN, SERVICE, spec->network.service);
+}
+
 /* A service gets no access that the caller who applies it lacks. */
 static void spec_needs(struct needs *n, const struct service_spec *spec)
 {
-    NEED(RUN, SERVICE, spec->name);
+    stack_needs(n, spec);
     if (bytes_starts(spec->name, bytes_str(OWN_SERVICES)))
         NEED_ALL(RUN, ANY);
     spec_walk(spec, value_needs, &(struct spec_permissions){n, spec});
@@ -158,6 +202,13 @@ static void apply(struct needs *n, const void *request)
         spec_needs(n, &r->specs[i]);
     if (!r->specs_n) /* even its rejection would be written down */
         NEED_ALL(RUN, SERVICE);
+}
+
+static void plan(struct needs *n, const void *request)
+{
+    const struct get_plan *r = request;
+
+    apply(n, &(struct apply){.specs = r->specs, .specs_n = r->specs_n});
 }
 
 static void change(struct needs *n, const void *request)
@@ -418,6 +469,9 @@ static const struct line lines[] = {
     FIELD(DROP_SECRET, WRITE, SECRET, drop_secret, name),
 
     BY(APPLY, apply),
+    BY(GET_PLAN, plan),
+    FREE(GET_STACKS),
+    FIELD(REMOVE_STACK, RUN, STACK, remove_stack, stack),
     BY(CHANGE, change),
     BY(SUBMIT_BATCH, batch),
     FIELD(GET_BLAME, SEE, SERVICE, get_blame, service),

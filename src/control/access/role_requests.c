@@ -102,6 +102,11 @@ static const char *vet(struct access_ask *a, const struct put_roles *r, uint32_t
 
     if (!why && is_among(r, at, role->name))
         why = "it is there twice";
+    for (uint32_t i = 0; !why && i < role->rules_n; i++) {
+        if (role->rules[i].on.kind == OBJECT_KIND_STACK &&
+            members_feature(a->context->catalog.members) < FEATURE_STACKS)
+            why = "hosts with an earlier version of Kith do not know stacks: upgrade them first";
+    }
     for (uint32_t i = 0; !why && i < role->includes_n; i++) {
         if (!rolebook_knows_role(&a->context->rolebook, role->includes[i]) &&
             !is_among(r, r->roles_n, role->includes[i]))

@@ -96,6 +96,11 @@ bool references_are_one(const struct catalog *c, struct bytes a, struct bytes b)
 {
     const struct service *s = c->renamed.count ? catalog_find(c, a) : NULL;
 
+    const struct service *named = catalog_named(c, b);
+    const struct service_spec *spec = named ? service_spec(c, named) : NULL;
+
+    if (spec && spec->stack.name.len) /* its data have a name of their own */
+        return bytes_equal(a, spec->folder);
     return bytes_equal(a, b) || (s && s == catalog_find(c, b));
 }
 
@@ -116,4 +121,20 @@ struct bytes references_nearest(const struct catalog *c, struct bytes name, stru
 
     arena_deinit(&scratch);
     return ret;
+}
+
+const struct service *references_data_owner(const struct catalog *c, struct bytes data_name)
+{
+    const struct service *s;
+
+    if (!data_name.len || !memchr(data_name.data, '_', data_name.len)) /* no stack's */
+        return catalog_find(c, data_name);
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec = s->known ? service_spec(c, s) : NULL;
+
+        if (spec && bytes_equal(spec->folder, data_name) && !service_is_alias(c, s))
+            return s;
+    }
+    return NULL;
 }

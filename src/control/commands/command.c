@@ -2,6 +2,7 @@
 
 #include "control/catalog/edges.h"
 #include "control/catalog/references.h"
+#include "control/commands/deploy.h"
 #include "control/commands/desire.h"
 #include "control/commands/rename.h"
 #include "control/commands/resize.h"
@@ -12,8 +13,6 @@
 #include "control/commands/stay.h"
 #include "control/commands/undo.h"
 #include "control/commands/vet.h"
-#include "control/commands/vet_network.h"
-#include "control/commands/vet_secrets.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
 
@@ -133,12 +132,13 @@ static void warn_of_references(struct draft *r, const struct apply *request)
 static void carry_out_apply(struct draft *r, const struct apply *request)
 {
     struct vet_error why = {0};
+    struct deploy d = {0};
 
     if (may_have_names(r, request) &&
-        vet_apply(&r->control->context.catalog, request, r->services, &why) &&
-        vet_listeners(&r->control->context.catalog, r->turn->state, request, &why) &&
-        vet_secrets(r->turn->state, request, &why)) {
-        apply_all(r, request);
+        deploy_prepare(&d, &r->control->context, r->turn, request, r->services, &r->mem, &why) &&
+        deploy_write_stacks(r, &d, &why)) {
+        apply_all(r, &d.request);
+        deploy_finish(r, &d);
         warn_of_references(r, request);
         draft_accept(r);
     } else {
@@ -148,6 +148,7 @@ static void carry_out_apply(struct draft *r, const struct apply *request)
         r->services_n = 0; /* those it would have made are not there */
         draft_reject(r, why.service);
     }
+    deploy_deinit(&d);
     buf_deinit(&why.text);
 }
 
@@ -167,6 +168,8 @@ void command_take_apply(struct control *c, struct turn *t, const struct incoming
 
     draft_begin(&r, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack, request->specs_n);
     set_terms(&r, terms, &request->cause);
+    if (request->deployment)
+        draft_arg(&r, "stack", request->deployment->stack);
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service *s = catalog_named(&c->context.catalog, request->specs[k].name);
         struct ulid id = s ? s->id : draft_derive(&r.id, DERIVED_SERVICE, k);

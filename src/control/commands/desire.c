@@ -36,7 +36,8 @@ void desire_create(struct draft *r, const struct service_spec *spec, const struc
     struct service_row row = {.name = spec->name, .spec = *spec_id, .desired = desired};
     struct service_spec own = *spec;
 
-    own.folder = (struct bytes){0}; /* nobody begins with another one's data */
+    if (!own.stack.name.len) /* nobody begins with another one's data; deploy.c names a stack's */
+        own.folder = (struct bytes){0};
     draft_put_spec(r, id, spec_id, &own);
     draft_put_count(r, id, spec->count, spec->every_host);
     draft_put_name(r, spec->name, id, /* renamed= */ false);
@@ -89,7 +90,7 @@ static void say_folder(struct draft *r, const struct ulid *id, struct bytes name
     const struct catalog *c = &r->control->context.catalog;
     const struct service_spec *spec = service_spec(c, catalog_get(c, id));
 
-    if (spec && hold_counts(spec) && !bytes_equal(spec_folder(spec), name))
+    if (spec && hold_counts(spec) && !spec->stack.name.len && !bytes_equal(spec_folder(spec), name))
         buf_printf(&r->text,
                    " (its data stay under its first name: `kith rm --purge " BYTES_FMT "`)",
                    BYTES_ARG(spec_folder(spec)));

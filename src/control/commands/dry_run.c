@@ -49,9 +49,9 @@ static void read_copy(struct rehearsal *r)
 
 void rehearsal_init(struct rehearsal *r, const struct context *real, const struct turn *t)
 {
-    static const enum table_id tables[] = {TABLE_ID_SERVICE, TABLE_ID_SPEC,   TABLE_ID_VERSION,
-                                           TABLE_ID_COUNT,   TABLE_ID_REALM,  TABLE_ID_DATA,
-                                           TABLE_ID_BATCH,   TABLE_ID_SECRET, TABLE_ID_ROLE};
+    static const enum table_id tables[] = {
+        TABLE_ID_SERVICE, TABLE_ID_SPEC,  TABLE_ID_VERSION, TABLE_ID_COUNT, TABLE_ID_REALM,
+        TABLE_ID_DATA,    TABLE_ID_BATCH, TABLE_ID_SECRET,  TABLE_ID_ROLE,  TABLE_ID_STACK};
     struct state_config config = {.cluster = t->post->cluster,
                                   .self = real->self,
                                   .incarnation = state_incarnation(t->state)};

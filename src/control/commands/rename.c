@@ -123,6 +123,9 @@ bool rename_vet(struct draft *r, const struct service *s, struct bytes name)
 
     if (!label_ok(name))
         buf_str(&r->text, VET_NAME_RULE);
+    else if (spec && spec->stack.name.len)
+        buf_str(&r->text,
+                "a service of a stack cannot be renamed: change its name in the stack's file");
     else if (bytes_equal(s->row.name, name))
         buf_str(&r->text, "that is its name already");
     else if (catalog_named(c, name))

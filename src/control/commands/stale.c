@@ -217,7 +217,7 @@ static void look_at_data(struct search *s, const struct row *row)
 
     if (data_row_decode(&data, row->value, &s->mem, &err))
         return;
-    if (!catalog_find(s->catalog, data.service))
+    if (!references_data_owner(s->catalog, data.service))
         tell(s, row, data.service, "data of a service that was removed",
              arena_printf(&s->mem, "kith rm --purge " BYTES_FMT, BYTES_ARG(data.service)));
     else if (data.aside)

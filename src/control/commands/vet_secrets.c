@@ -1,12 +1,13 @@
 #include "control/commands/vet_secrets.h"
 
 #include "base/label.h"
+#include "base/stack_names.h"
 
 static bool vet_use(const struct state *state, const struct secret_use *use, struct buf *why)
 {
     if (!label_is_variable(use->variable))
         buf_printf(why, "there can be no variable " BYTES_FMT, BYTES_ARG(use->variable));
-    else if (!state_get(state, TABLE_ID_SECRET, use->name))
+    else if (!label_ok(use->name) || !state_get(state, TABLE_ID_SECRET, use->name))
         buf_printf(why,
                    "there is no secret " BYTES_FMT ": set it first, by `kith secret set " BYTES_FMT
                    "`",
@@ -23,6 +24,17 @@ bool vet_secrets(const struct state *state, const struct apply *request, struct 
 
         for (uint32_t j = 0; j < spec->secrets_n; j++) {
             if (!vet_use(state, &spec->secrets[j], &err->text)) {
+                err->service = spec->name;
+                return false;
+            }
+        }
+        for (uint32_t j = 0; j < spec->container.mounts_n; j++) {
+            const struct mount_spec *m = &spec->container.mounts[j];
+            struct secret_use use = {.variable = bytes_str("_"), .name = m->secret};
+
+            if (m->kind == MOUNT_KIND_SECRET &&
+                !bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)) &&
+                !vet_use(state, &use, &err->text)) {
                 err->service = spec->name;
                 return false;
             }

@@ -57,6 +57,8 @@ void exits_again(struct locals *locals, struct context *c, struct turn *t, struc
 
 static bool is_the_end(const struct local *i)
 {
+    if (i->spec && i->spec->stack.name.len && !i->run_ms && i->exit_status == INT64_MIN)
+        return false; /* it did not exit: its host went down while it ran */
     return i->spec && (i->spec->on_exit == ON_EXIT_NEVER ||
                        (i->spec->on_exit == ON_EXIT_ON_FAILURE && i->exit_status == 0));
 }

@@ -7,6 +7,7 @@
 #include "control/host/host_order.h"
 #include "control/host/lifecycle.h"
 #include "control/host/local.h"
+#include "control/stacks/start_order.h"
 
 static void say_waits(struct local *i, const char *before)
 {
@@ -18,6 +19,44 @@ static void say_waits(struct local *i, const char *before)
     buf_deinit(&names);
 }
 
+/* The dependency (depends_on) that this start has to wait for; NULL: none. */
+static const struct start_dependency *awaited(const struct context *c, const struct turn *t,
+                                              const struct local *i, kith_time *at_us)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    kith_time cold_until_us = c->started_us + START_ORDER_COLD;
+
+    if (!i->spec->depends_on_n || !s ||
+        (ulid_equal(&i->ordered_spec, &i->spec_id) && i->ordered_stamp == s->row.restart_stamp))
+        return NULL;
+    if (!ulid_equal(&i->spec_id, &i->found_spec))
+        return start_order_has_begun(s, &i->spec_id, &i->id)
+                   ? NULL
+                   : start_order_unmet(&c->catalog, i->spec);
+    if (t->now_us >= cold_until_us)
+        return NULL;
+    *at_us = kith_time_min(*at_us, cold_until_us);
+    return start_order_unmet(&c->catalog, i->spec);
+}
+
+static bool dependencies_are_there(struct context *c, struct turn *t, struct local *i,
+                                   kith_time *at_us)
+{
+    const struct start_dependency *d = awaited(c, t, i, at_us);
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    if (d) {
+        local_set_waits(i, &d->service, 1);
+        local_say(i, "waits for " BYTES_FMT " %s", BYTES_ARG(d->service),
+                  start_order_goal(d->condition));
+        local_write(c, t, i);
+    } else if (s) {
+        i->ordered_spec = i->spec_id;
+        i->ordered_stamp = s->row.restart_stamp;
+    }
+    return !d;
+}
+
 bool host_needs_are_there(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     arena_reset(&i->waits_mem);
@@ -26,7 +65,7 @@ bool host_needs_are_there(struct context *c, struct turn *t, struct local *i, ki
         say_waits(i, "waits for");
         local_write(c, t, i);
     }
-    return i->waits_n == 0;
+    return i->waits_n == 0 && dependencies_are_there(c, t, i, at_us);
 }
 
 enum standing { STANDING_THERE, STANDING_UNSURE, STANDING_LOST };

@@ -111,6 +111,7 @@ void local_load(struct local *i, const struct instance *row, const struct state 
     i->known_at_start = true;
     i->given_up = false;
     i->spec_id = r->spec;
+    i->found_spec = r->started_ms && !r->waits_n ? r->spec : (struct ulid){0};
     i->spec = version_spec(state, &r->service, &r->spec, &i->spec_mem);
     i->values_hash = r->values_hash;
     i->restart_stamp = r->restart_stamp;

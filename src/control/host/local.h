@@ -123,6 +123,11 @@ struct local {
     bool files_told;     /* false: not by this daemon */
     uint64_t names_hash; /* likewise, of the private names in its /etc/hosts */
     uint64_t restart_stamp;
+    struct ulid
+        found_spec; /* the version that it had started with before this daemon; zero: none */
+    struct ulid
+        ordered_spec; /* the version, and restart stamp, whose depends_on it has waited for */
+    uint64_t ordered_stamp;
     const struct bound_port *ports; /* in ports_mem */
     uint32_t ports_n;
     char *former; /* the address that its process was given; NULL: the host's present one */

@@ -1,4 +1,5 @@
 #include "control/host/rolling.h"
+#include "control/stacks/start_order.h"
 
 #include "base/plant.h"
 #include "control/catalog/progress.h"
@@ -76,7 +77,8 @@ static bool needs_are_there(const struct context *c, const struct turn *t, const
         host_order_waits(c, service_spec(&c->catalog, s), t->now_us, &mem, &names, at_us);
 
     arena_deinit(&mem);
-    return missing == 0;
+    return missing == 0 && (!start_order_unmet(&c->catalog, service_spec(&c->catalog, s)) ||
+                            start_order_has_begun(s, &s->row.spec, /* self= */ NULL));
 }
 
 /* The new version itself has added this slot, which is to have data: the one before knows nothing of it, and would

@@ -1,53 +1,88 @@
 #include "control/host/unsealing.h"
 
-#include "control/common/context.h"
-#include "control/secrets/keyring.h"
+#include "base/stack_names.h"
+#include "control/secrets/sealing.h"
+#include "control/stacks/bundles.h"
 
-/* NULL, or why it cannot be opened. */
-static const char *unseal(struct bytes *ret, const struct context *c, const struct turn *t,
-                          struct bytes name, struct arena *mem)
+static bool mounts_cluster_secret(const struct mount_spec *m)
 {
-    struct secret_row secret;
-    struct key32 key;
+    return m->kind == MOUNT_KIND_SECRET && !bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX));
+}
 
-    if (!keyring_secret(&secret, t->state, name))
-        return "is not set";
-    if (!keyring_value_key(&key, t->state, &c->own_key, &secret))
-        return "is not sealed to this host yet: a host that holds it has to be up, or it has to be "
-               "set again";
-    bool opens = sealed_value_open(ret, name, secret.value, &key, mem);
+static void add_words(struct run_secret *all, uint32_t *n, const char *placeholder,
+                      const struct bytes *words, uint32_t words_n)
+{
+    for (uint32_t k = 0; k < words_n; k++)
+        all[(*n)++] = (struct run_secret){.use.name = bytes_str(placeholder), .value = words[k]};
+}
 
-    keys_wipe(&key, sizeof(key));
-    return opens ? NULL : "is damaged and has to be set again";
+/* See run_secret in proto/run.toml for what distinguishes the parts. */
+static void add_bundle(struct run_secret *all, uint32_t *n, const struct bundle *b)
+{
+    for (uint32_t k = 0; k < b->env_n; k++)
+        all[(*n)++] = (struct run_secret){.use.variable = b->env[k].name, .value = b->env[k].value};
+    for (uint32_t k = 0; k < b->files_n; k++) {
+        if (b->files[k].name.len <= SECRET_USE_NAME_MAX)
+            all[(*n)++] =
+                (struct run_secret){.use.name = b->files[k].name, .value = b->files[k].value};
+    }
+    add_words(all, n, SEALED_ENTRYPOINT, b->entrypoint, b->entrypoint_n);
+    add_words(all, n, SEALED_COMMAND, b->command, b->command_n);
+    add_words(all, n, SEALED_HEALTHCHECK, b->healthcheck, b->healthcheck_n);
+}
+
+static bool add_secret(const struct context *c, const struct turn *t, struct local *i,
+                       struct run_secret *all, struct secret_use use, struct arena *mem)
+{
+    struct run_secret *one = &all[i->run.secrets_n];
+    const char *why = sealing_open(&one->value, c, t->state, use.name, mem);
+
+    one->use = use;
+    if (why)
+        local_say(i, "waits for the secret " BYTES_FMT ", which %s", BYTES_ARG(use.name), why);
+    else
+        i->run.secrets_n++;
+    return !why;
 }
 
 bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct arena *mem)
 {
     const struct service_spec *spec = i->spec;
-    struct run_secret *all = arena_array(mem, spec->secrets_n, sizeof(*all));
+    struct bundle b;
+    const char *why = bundles_open(&b, c, t->state, spec, mem);
+    struct run_secret *all =
+        arena_array(mem,
+                    spec->secrets_n + spec->container.mounts_n + b.env_n + b.files_n +
+                        b.entrypoint_n + b.command_n + b.healthcheck_n,
+                    sizeof(*all));
+    bool opened = !why;
 
     i->run.secrets = all;
-    for (i->run.secrets_n = 0; i->run.secrets_n < spec->secrets_n; i->run.secrets_n++) {
-        struct run_secret *one = &all[i->run.secrets_n];
+    i->run.secrets_n = 0;
+    if (why)
+        local_say(i, "waits for its sealed environment: %s", why);
+    add_bundle(all, &i->run.secrets_n, &b);
+    for (uint32_t k = 0; opened && k < spec->secrets_n; k++)
+        opened = add_secret(c, t, i, all, spec->secrets[k], mem);
+    for (uint32_t k = 0; opened && k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
 
-        one->use = spec->secrets[i->run.secrets_n];
-        const char *why = unseal(&one->value, c, t, one->use.name, mem);
-
-        if (why) {
-            unsealing_end(i);
-            local_say(i, "waits for the secret " BYTES_FMT ", which %s", BYTES_ARG(one->use.name),
-                      why);
-            local_write(c, t, i);
-            return false;
-        }
+        if (mounts_cluster_secret(m))
+            opened = add_secret(c, t, i, all, (struct secret_use){.name = m->secret}, mem);
     }
-    return true;
+    if (!opened) {
+        unsealing_end(i);
+        local_write(c, t, i);
+    }
+    return opened;
 }
 
 void unsealing_end(struct local *i)
 {
-    for (uint32_t k = 0; k < i->run.secrets_n; k++)
-        keys_wipe((void *)(uintptr_t)i->run.secrets[k].value.data, i->run.secrets[k].value.len);
+    for (uint32_t k = 0; k < i->run.secrets_n; k++) {
+        if (i->run.secrets[k].value.len)
+            keys_wipe((void *)(uintptr_t)i->run.secrets[k].value.data, i->run.secrets[k].value.len);
+    }
     i->run.secrets = NULL;
     i->run.secrets_n = 0;
 }
@@ -55,7 +90,7 @@ void unsealing_end(struct local *i)
 bool unsealing_awaits(struct context *c, struct turn *t, struct local *i)
 {
     struct arena mem = {0};
-    bool awaits = i->spec->secrets_n && !unsealing_begin(c, t, i, &mem);
+    bool awaits = !unsealing_begin(c, t, i, &mem);
 
     unsealing_end(i);
     arena_deinit(&mem);

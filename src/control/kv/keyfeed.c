@@ -57,7 +57,8 @@ void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key)
 void keyfeed_begin(struct key_store *store, struct turn *t)
 {
     static const enum table_id tables[] = {TABLE_ID_ROLE,      TABLE_ID_TOKEN, TABLE_ID_LOGIN,
-                                           TABLE_ID_APP_TOKEN, TABLE_ID_KEY,   TABLE_ID_SESSION};
+                                           TABLE_ID_APP_TOKEN, TABLE_ID_STACK, TABLE_ID_KEY,
+                                           TABLE_ID_SESSION};
     struct keyfeed *f = &store->keyfeed;
 
     f->anew = true;

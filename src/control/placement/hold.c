@@ -1,5 +1,7 @@
 #include "control/placement/hold.h"
 
+#include "control/catalog/references.h"
+
 bool hold_counts(const struct service_spec *spec)
 {
     return spec && (spec->data == DATA_KIND_STATE || spec_uses(spec, "data"));
@@ -133,7 +135,7 @@ static const struct placement *placement_named(const struct service *s, struct b
 bool hold_is_current(const struct catalog *c, const struct data_row *row, const struct ulid *node,
                      const struct ulid *lineage)
 {
-    const struct service *s = catalog_find(c, row->service);
+    const struct service *s = references_data_owner(c, row->service);
     struct holding is = hold_of(c, s ? placement_named(s, row->slot) : NULL);
 
     return !row->aside && ulid_equal(&is.node, node) &&

@@ -3,6 +3,7 @@
 #include "control/catalog/edge_history.h"
 #include "control/catalog/names.h"
 #include "control/placement/place.h"
+#include "control/stacks/stack_rows.h"
 #include "state/journal.h"
 
 #include <string.h>
@@ -64,6 +65,8 @@ void removal_now(struct context *c, struct turn *t, const struct ulid *id, struc
 
     if (s && s->known)
         edge_history_keep(&c->catalog, t, s);
+    if (s && catalog_named(&c->catalog, name) == s)
+        stack_row_delete(c, t, STACK_SERVICE, name);
     delete_name(c, t, id, name);
     while (names_next_former(&c->catalog, id, &former)) {
         former = arena_bytes(&mem, former);

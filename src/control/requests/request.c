@@ -4,6 +4,7 @@
 #include "control/alerts/alert_requests.h"
 #include "control/bus/bus_request.h"
 #include "control/commands/command.h"
+#include "control/commands/deploy.h"
 #include "control/commands/drill.h"
 #include "control/control_internal.h"
 #include "control/endpoints/queries.h"
@@ -34,6 +35,7 @@
 #include "control/requests/port_report.h"
 #include "control/requests/registry.h"
 #include "control/requests/rollout.h"
+#include "control/requests/stack_requests.h"
 #include "control/requests/why_not.h"
 #include "control/secrets/secret_requests.h"
 
@@ -442,14 +444,31 @@ static bool receive_votes(struct control *c, struct turn *t, const struct incomi
     return true;
 }
 
+static bool receive_stacks(struct control *c, struct turn *t, const struct incoming *in)
+{
+    uint32_t kind = in->envelope->kind;
+
+    if (kind != WIRE_GET_STACKS && kind != WIRE_GET_PLAN && kind != WIRE_REMOVE_STACK)
+        return false;
+    if (!allowed(t, in, authority_verb_of(kind), (struct bytes){0}))
+        ; /* it has been answered */
+    else if (kind == WIRE_GET_STACKS)
+        stack_requests_list(&c->place, &c->context, t, in);
+    else if (kind == WIRE_GET_PLAN)
+        stack_requests_plan(&c->context, t, in);
+    else
+        deploy_remove(c, t, in);
+    return true;
+}
+
 bool request_receive(struct control *c, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
 
     if (receive_question(c, t, in) || receive_peer(c, t, in) || receive_registration(c, t, in) ||
         receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
-        receive_flags(c, t, in) || receive_graph(c, t, in) || receive_votes(c, t, in) ||
-        receive_registry(c, t, in))
+        receive_stacks(c, t, in) || receive_flags(c, t, in) || receive_graph(c, t, in) ||
+        receive_votes(c, t, in) || receive_registry(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:

@@ -6,6 +6,7 @@
 #include "control/common/reply.h"
 #include "control/host/host_order.h"
 #include "control/requests/explain.h"
+#include "control/stacks/start_order.h"
 #include "wire/text.h"
 
 #include <string.h>
@@ -32,6 +33,11 @@ static void print_needs(struct buf *out, const struct context *c, const struct t
 
     for (uint32_t k = 0; k < n; k++)
         buf_printf(out, "%s" BYTES_FMT, k ? ", " : "; it needs ", BYTES_ARG(names[k]));
+    const struct start_dependency *unmet = spec ? start_order_unmet(&c->catalog, spec) : NULL;
+
+    if (unmet)
+        buf_printf(out, "; it waits for " BYTES_FMT " %s", BYTES_ARG(unmet->service),
+                   start_order_goal(unmet->condition));
     arena_deinit(&mem);
 }
 
@@ -49,8 +55,8 @@ static void print_run(struct buf *out, const struct service *s)
     arena_deinit(&mem);
 }
 
-static void print_waits(struct buf *out, const struct place *place, const struct context *c,
-                        const struct turn *t, const struct service *s, const struct progress *p)
+void rollout_print_waits(struct buf *out, const struct place *place, const struct context *c,
+                         const struct turn *t, const struct service *s, const struct progress *p)
 {
     struct arena mem = {0};
     struct tally tally = {.mem = &mem};
@@ -179,7 +185,7 @@ void rollout_answer(struct place *place, struct context *c, struct turn *t,
                              .back = rollout_back(t->state, s, &mem)};
 
     if (!answer.settled)
-        print_waits(&waits, place, c, t, s, &p);
+        rollout_print_waits(&waits, place, c, t, s, &p);
     answer.waits = wire_text_clip(buf_bytes(&waits), ROLLOUT_WAITS_MAX);
     list_versions(t->state, s, &answer, &mem);
     rollout_encode(&out, &answer);

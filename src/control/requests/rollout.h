@@ -14,4 +14,10 @@ void rollout_answer(struct place *place, struct context *c, struct turn *t,
 /* Why the version that was applied last does not run; empty: it does. In `mem`, or static. */
 struct bytes rollout_back(const struct state *state, const struct service *s, struct arena *mem);
 
+struct progress;
+
+/* Appends what a service that is not settled waits for. */
+void rollout_print_waits(struct buf *out, const struct place *place, const struct context *c,
+                         const struct turn *t, const struct service *s, const struct progress *p);
+
 #endif

@@ -341,6 +341,23 @@ int sealing_put(const struct context *c, struct turn *t, struct bytes name,
     return r;
 }
 
+const char *sealing_open(struct bytes *ret, const struct context *c, const struct state *state,
+                         struct bytes name, struct arena *mem)
+{
+    struct secret_row secret;
+    struct key32 key;
+
+    if (!keyring_secret(&secret, state, name))
+        return "is not set";
+    if (!keyring_value_key(&key, state, &c->own_key, &secret))
+        return "is not sealed to this host yet: a host that holds it has to be up, or it has to be "
+               "set again";
+    bool opens = sealed_value_open(ret, name, secret.value, &key, mem);
+
+    keys_wipe(&key, sizeof(key));
+    return opens && ret->len <= SEALED_VALUE_MAX ? NULL : "is damaged and has to be set again";
+}
+
 int sealing_delete(struct turn *t, struct bytes name)
 {
     return state_delete(t->state, TABLE_ID_SECRET, name, next_major(t, name));

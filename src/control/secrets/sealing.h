@@ -46,6 +46,9 @@ kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn
  * to the members, if need be. Of `secret` the value and who set it when are taken. 0, or as state_put(). */
 int sealing_put(const struct context *c, struct turn *t, struct bytes name,
                 struct secret_row secret, const struct key32 *value_key);
+/* Opens a secret's value into mem. Returns NULL, or the end of a sentence that says why it cannot be opened. */
+const char *sealing_open(struct bytes *ret, const struct context *c, const struct state *state,
+                         struct bytes name, struct arena *mem);
 /* As state_delete(). */
 int sealing_delete(struct turn *t, struct bytes name);
 

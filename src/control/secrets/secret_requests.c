@@ -23,6 +23,8 @@ static void find_users(struct users *ret, const struct context *c, struct bytes 
 
         for (uint32_t k = 0; spec && k < spec->secrets_n; k++)
             uses = uses || bytes_equal(spec->secrets[k].name, name);
+        for (uint32_t k = 0; spec && k < spec->container.mounts_n; k++)
+            uses = uses || bytes_equal(spec->container.mounts[k].secret, name);
         if (uses && ret->n < SECRET_INFO_SERVICES_MAX_ITEMS)
             ret->names[ret->n++] = s->row.name;
     }
@@ -171,7 +173,7 @@ static void drop(const struct context *c, struct turn *t, const struct incoming 
     struct users users;
 
     find_users(&users, c, name);
-    if (!state_get(t->state, TABLE_ID_SECRET, name)) {
+    if (!label_ok(name) || !state_get(t->state, TABLE_ID_SECRET, name)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "there is no secret " BYTES_FMT ": `kith secret list` shows those that there are",
                   BYTES_ARG(name));

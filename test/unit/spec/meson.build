@@ -1,6 +1,5 @@
 unit_modules = [
     'alert_file', 'batch_file', 'heal_file', 'residency_file', 'rule_file',
-    'compose',
     'config', 'container_settings', 'encoding',
     'edge_keys',
     'errors',

@@ -1,71 +1,51 @@
-#include "spec/compose.h"
+#include "compose/flat.h"
 
-#include "reading.h"
-#include "spec/compose_text.h"
+#include "loading.h"
 #include "spec/service_file.h"
 #include "spec/service_write.h"
 
-/* ---- the world of the tests: two variables, and a file of others ---- */
-
-static const char *variable(void *arg, const char *name)
+/* The notes and service files that come of it, which Kith has to accept. */
+static void import(const char *compose, const struct image_facts *image, struct buf *text)
 {
-    (void)arg;
-    if (strcmp(name, "TAG") == 0)
-        return "1.25";
-    if (strcmp(name, "HOME") == 0)
-        return "/home/ada";
-    return strcmp(name, "EMPTY") == 0 ? "" : NULL;
+    struct loading l;
+    struct flat_services result;
+    struct service_file file;
+    struct spec_errors errors;
+    const struct tree *note;
+
+    if (!loading_begin(&l, compose) ||
+        !compose_flatten(&result, &l.c, &l.project, image, image != NULL))
+        fail_msg("%s", buf_cstr(&l.c.errors));
+    TREE_EACH (note, result.notes)
+        buf_printf(text, "# %s\n", note->key);
+    for (uint32_t i = 0; i < result.count; i++) {
+        buf_str(text, "---\n");
+        service_write(text, &result.specs[i]);
+    }
+    spec_errors_init(&errors, "f", buf_bytes(text), &l.mem);
+    if (service_file_read(&file, buf_bytes(text), &l.mem, &errors))
+        fail_msg("%u: %s in\n%s", errors.list[0].at.line, errors.list[0].what, buf_cstr(text));
+    loading_end(&l);
 }
 
-static bool read_file(void *arg, const char *path, struct buf *ret)
-{
-    (void)arg;
-    if (strcmp(path, "/app/web.env") != 0)
-        return false;
-    buf_str(ret,
-            "# of web\nexport COLOUR='dark $BLUE'\nSIZE=\"${TAG}\" \nSHAPE=round # or so\nALONE\n");
-    return true;
-}
-
-static const struct compose_world world = {"/app", variable, read_file, NULL};
-
-/* What comes of it as service files, which Kith has to take. */
 static void expect(const char *compose, const char *const *parts)
 {
-    struct reading r;
-    struct compose result;
-    struct service_file file;
     struct buf text = {0};
 
-    reading_begin(&r, compose);
-    if (compose_read(&result, r.text, &world, &r.mem, &r.errors))
-        fail_msg("%u: %s", r.errors.list[0].at.line, r.errors.list[0].what);
-    buf_printf(&text, BYTES_FMT, BYTES_ARG(result.notes));
-    size_t notes = text.len;
-
-    for (uint32_t i = 0; i < result.count; i++) {
-        buf_str(&text, "---\n");
-        service_write(&text, &result.specs[i]);
-    }
-    for (; *parts; parts++) {
-        if (!strstr(buf_cstr(&text), *parts))
-            fail_msg("there is no \"%s\" in\n%s", *parts, buf_cstr(&text));
-    }
-    if (service_file_read(&file, bytes_of(text.data + notes, text.len - notes), &r.mem, &r.errors))
-        fail_msg("%u: %s in\n%s", r.errors.list[0].at.line, r.errors.list[0].what, buf_cstr(&text));
+    import(compose, NULL, &text);
+    for (; *parts; parts++)
+        assert_contains(buf_cstr(&text), *parts);
     buf_deinit(&text);
-    reading_end(&r);
 }
 
 static void refuse(const char *compose, const char *expected)
 {
-    struct reading r;
-    struct compose result;
+    struct loading l;
+    struct flat_services result;
 
-    reading_begin(&r, compose);
-    assert_int_equal(compose_read(&result, r.text, &world, &r.mem, &r.errors), SPEC_BAD);
-    assert_error(&r, 0, expected);
-    reading_end(&r);
+    assert_false(loading_begin(&l, compose) && compose_flatten(&result, &l.c, &l.project, NULL, 0));
+    assert_contains(buf_cstr(&l.c.errors), expected);
+    loading_end(&l);
 }
 
 static void services_know_each_other_by_their_names(void **state)
@@ -86,7 +66,9 @@ static void services_know_each_other_by_their_names(void **state)
            "  admin: {image: admin, ports: [\"127.0.0.1:8090:80\"]}\n"
            "  worker:\n"
            "    image: worker\n"
-           "    environment: [\"URL=redis://redis:6379 http://api:3000/\"]\n",
+           "    environment: [\"URL=redis://redis:6379 http://api:3000/\"]\n"
+           "networks: {front: , back: }\n"
+           "volumes: {redis-data: }\n",
            (const char *const[]){
                "service: vote-page\n", "image: \"votes:1.25\"", "needs: [redis]",
                "hosts: {redis: \"${endpoint.redis}\"}", "ports: {http: {port: 8080, inside: 80}}",
@@ -163,9 +145,9 @@ static void nothing_of_deploy_is_dropped_without_a_word(void **state)
         "    deploy:\n"
         "      placement: {max_replicas_per_node: 1}\n"
         "      restart_policy: {condition: none}\n"
-        "      resources: {reservations: {memory: 1g, devices: []}}\n",
+        "      resources: {reservations: {memory: 1g, devices: [{capabilities: [gpu]}]}}\n",
         (const char *const[]){
-            "left out: healthcheck.start_period, deploy.placement, deploy.resources.reservations.devices",
+            "left out: healthcheck.start_period, deploy.placement.max_replicas_per_node, deploy.resources.reservations.devices",
             "on_exit: never", "memory: 1GiB", "memory: 1536MiB", "discovery.type", NULL});
     refuse("services: {a: {image: a, depends_on: [b]}}\n",
            "1:39: depends_on: there is no service b");
@@ -176,7 +158,8 @@ static void a_shared_volume_is_told_of(void **state)
     (void)state;
     expect("services:\n"
            "  db: {image: db, volumes: [pg:/data]}\n"
-           "  side: {image: side, volumes: [{type: volume, source: pg, target: /from}]}\n",
+           "  side: {image: side, volumes: [{type: volume, source: pg, target: /from}]}\n"
+           "volumes: {pg: }\n",
            (const char *const[]){"the volume pg is not shared with db", NULL});
 }
 
@@ -185,30 +168,74 @@ static void what_cannot_be_is_refused(void **state)
     (void)state;
     refuse("services: {a: {build: .}}\n", "1:12: services.a: it has no image");
     refuse("services: {a: {image: x, privileged: true}}\n", "1:26: privileged: a container");
-    refuse("services: {a: {image: \"${X?say it}\"}}\n", "1:24: X is not set: say it");
-    refuse("services: {a: {image: \"${X\"}}\n", "1:24: ${ without }");
-    refuse("services: {a: {image: x, env_file: no.env}}\n",
-           "1:36: env_file: there is no /app/no.env");
-    refuse("services: {a: {image: x, command: \"'a\"}}\n",
-           "1:36: command: a quote in it has no end");
+    refuse("services: {a: {image: \"${X?say it}\"}}\n", "1:23: X is not set: say it");
+    refuse("services: {a: {image: \"${X\"}}\n", "1:23: ${ without }");
+    refuse("services: {a: {image: x, env_file: no.env}}\n", "1:36: cannot read /app/no.env");
+    refuse("services: {a: {image: x, command: \"'a\"}}\n", "1:35: command: a quote is not closed");
     refuse("services: {a_b: {image: x}, a-b: {image: x}}\n", "1:29: services.a-b: no other name");
-    refuse("service: a\nrun: {exec: [x]}\n", "0:0: this is no Compose file");
+    refuse("service: a\nrun: {exec: [x]}\n", "unknown key \"service\"");
 }
 
-static void aliases_cannot_make_much_of_little(void **state)
+static void a_database_does_not_want_the_service_that_shares_its_name(void **state)
 {
     (void)state;
     struct buf text = {0};
 
-    buf_str(&text, "a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n");
-    for (int i = 1; i < 9; i++)
-        buf_printf(&text, "a%d: &a%d [*a%d, *a%d, *a%d, *a%d, *a%d, *a%d, *a%d, *a%d]\n", i, i,
-                   i - 1, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1);
-    buf_str(&text, "services: {a: {image: x}}\n");
-    refuse(buf_cstr(&text), "6:");
+    import("services:\n"
+           "  db: {image: db, environment: {DATABASE: shop}}\n"
+           "  shop: {image: shop, depends_on: [db]}\n",
+           NULL, &text);
+    assert_null(strstr(buf_cstr(&text), "wants"));
     buf_deinit(&text);
-    refuse("services: &a {a: *a}\n", "1:19: *a stands in itself");
-    refuse("services: {a: *b}\n", "1:16: there is no &b before it");
+    expect("services:\n"
+           "  db: {image: db, environment: {NOTIFY: \"http://shop/\"}}\n"
+           "  shop: {image: shop, depends_on: [db]}\n",
+           (const char *const[]){"wants: [shop]", NULL});
+}
+
+static void what_changes_behaviour_is_kept_or_named(void **state)
+{
+    (void)state;
+    expect(
+        "name: blog\n"
+        "x-base: &base {cap_add: [NET_ADMIN]}\n"
+        "services:\n"
+        "  web: {<<: *base, image: web, pull_policy: always, logging: {driver: local},\n"
+        "        stop_signal: SIGWINCH, volumes: [\"uploads:/u\"], deploy: {replicas: 2}}\n"
+        "  db: {image: db, volumes: [\"./pgdata:/data\"], healthcheck: {test: [CMD-SHELL, a, b]}}\n"
+        "volumes: {uploads: }\n",
+        (const char *const[]){"web: left out: pull_policy, logging, cap_add", "signal: WINCH",
+                              "uploads is not shared by the replicas", "compose.project: blog",
+                              "exec: [/bin/sh, \"-c\", a, b]", NULL});
+    expect("services: {db: {image: db, volumes: [\"./pgdata:/data\"]}}",
+           (const char *const[]){"data: state", NULL});
+
+    struct buf many = {0};
+
+    buf_str(&many, "services: {a: {image: a, environment: {");
+    for (int i = 0; i < 130; i++)
+        buf_printf(&many, "V%d: x, ", i);
+    buf_str(&many, "}}}");
+    refuse(buf_cstr(&many), "too large for a service file");
+    buf_deinit(&many);
+}
+
+static void the_image_gives_a_port_and_warnings(void **state)
+{
+    (void)state;
+    struct bytes port = bytes_str("3306/tcp"), volume = bytes_str("/var/lib/mysql");
+    struct image_facts image = {.reference = bytes_str("db"),
+                                .digest = bytes_str("sha256:0"),
+                                .ports = &port,
+                                .ports_n = 1,
+                                .volumes = &volume,
+                                .volumes_n = 1};
+    struct buf text = {0};
+
+    import("services: {db: {image: db}}", &image, &text);
+    assert_contains(buf_cstr(&text), "ports: {p3306: 3306}");
+    assert_contains(buf_cstr(&text), "keeps data in /var/lib/mysql, which has no volume");
+    buf_deinit(&text);
 }
 
 int main(void)
@@ -220,7 +247,9 @@ int main(void)
         cmocka_unit_test(nothing_of_deploy_is_dropped_without_a_word),
         cmocka_unit_test(a_shared_volume_is_told_of),
         cmocka_unit_test(what_cannot_be_is_refused),
-        cmocka_unit_test(aliases_cannot_make_much_of_little),
+        cmocka_unit_test(a_database_does_not_want_the_service_that_shares_its_name),
+        cmocka_unit_test(what_changes_behaviour_is_kept_or_named),
+        cmocka_unit_test(the_image_gives_a_port_and_warnings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

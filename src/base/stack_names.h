@@ -1,0 +1,25 @@
+#ifndef KITH_BASE_STACK_NAMES_H
+#define KITH_BASE_STACK_NAMES_H
+/* Names of stacks and of their services, on which clients and hosts have to agree. */
+#include "base/arena.h"
+
+#define STACK_NAME_RULE                                                                            \
+    "a stack's name has 1 to 64 lowercase letters, digits, _ and -, and starts with a letter or digit"
+
+/* Arguments that stand for words of the service's sealed bundle. kith-init replaces them inside the container. */
+#define SEALED_ENTRYPOINT  "<sealed entrypoint>"
+#define SEALED_COMMAND     "<sealed command>"
+#define SEALED_HEALTHCHECK "<sealed healthcheck>"
+/* A mount of kind secret with this prefix names a file of the bundle. No secret of the cluster can have such a name. */
+#define SEALED_FILE_PREFIX "bundle."
+
+/* The key under `meta` by which `kith import compose` records a service's project. */
+#define IMPORTED_FROM "compose.project"
+
+bool stack_name_ok(struct bytes name);
+
+/* STACK-SERVICE as a DNS label: lowercase, with hyphens for other characters. A name over 63 bytes is shortened, and
+ * ends with a hash. */
+struct bytes stack_full_name(struct arena *mem, struct bytes stack, struct bytes service);
+
+#endif

@@ -1,0 +1,144 @@
+#include "cmd/kith/deploy_wait.h"
+
+#include "cmd/kith/ask.h"
+#include "cmd/kith/logs.h"
+#include "cmd/kith/stacks.h"
+
+#include <ctype.h>
+#include <unistd.h>
+
+#define TIMEOUT_MS 600000 /* first pulls of large images take minutes */
+#define REQUEST_MS 2000
+#define POLL_US    100000
+#define CRASH_LOOP_EXITS                                                                           \
+    8 /* with Docker's backoff about 13 s, in which a dependency may still come up */
+#define LOG_LINES 20
+
+struct watched {
+    struct buf line;      /* the last one that was printed */
+    struct ulid instance; /* and how often it had exited when it was first seen */
+    uint32_t exits;
+};
+
+struct waiting {
+    const struct service_spec *specs;
+    struct watched *watched;
+    uint32_t count;
+};
+
+/* Counters and countdowns alone are no news. */
+static bool is_news(struct bytes a, struct bytes b)
+{
+    for (size_t i = 0, j = 0;; i++, j++) {
+        while (i < a.len && isdigit(a.data[i]))
+            i++;
+        while (j < b.len && isdigit(b.data[j]))
+            j++;
+        if (i == a.len || j == b.len || a.data[i] != b.data[j])
+            return i != a.len || j != b.len;
+    }
+}
+
+static void report(struct watched *w, const struct stack_service *s)
+{
+    struct buf line = {0};
+
+    buf_printf(&line, BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(s->state), s->waits.len ? ": " : "",
+               BYTES_ARG(s->waits));
+    if (is_news(buf_bytes(&line), buf_bytes(&w->line)))
+        kith_tell(BYTES_FMT " %u/%u %s", BYTES_ARG(s->name), s->ready, s->wanted, buf_cstr(&line));
+    buf_deinit(&w->line);
+    w->line = line;
+}
+
+static bool is_crash_looping(struct watched *w, const struct stack_service *s)
+{
+    if (!ulid_equal(&w->instance, &s->instance)) {
+        w->instance = s->instance;
+        w->exits = s->exits;
+    }
+    return s->exits >= w->exits + CRASH_LOOP_EXITS;
+}
+
+static int fail(struct kith *k, const struct stack_service *s, const char *what, struct bytes why)
+{
+    if (!ulid_is_zero(&s->instance))
+        logs_tell_last(k, &s->instance, s->name, LOG_LINES);
+    return kith_failed(BYTES_FMT " %s" BYTES_FMT "; see `kith why " BYTES_FMT "`",
+                       BYTES_ARG(s->name), what, BYTES_ARG(why), BYTES_ARG(s->service));
+}
+
+static const struct stack_service *find(const struct stack_info *stack, struct bytes name)
+{
+    for (uint32_t i = 0; i < stack->services_n; i++) {
+        if (bytes_equal(stack->services[i].service, name))
+            return &stack->services[i];
+    }
+    return NULL;
+}
+
+/* *ret_open is a service that has not settled, or NULL. */
+static int examine(struct kith *k, const struct waiting *w, const struct stack_info *stack,
+                   const struct stack_service **ret_open)
+{
+    *ret_open = NULL;
+    for (uint32_t i = 0; i < w->count; i++) {
+        const struct stack_service *s = find(stack, w->specs[i].name);
+
+        if (!s)
+            return kith_failed(BYTES_FMT " was removed during the deploy",
+                               BYTES_ARG(w->specs[i].name));
+        if (s->failure.len)
+            return fail(k, s, "", s->failure);
+        if (is_crash_looping(&w->watched[i], s))
+            return fail(k, s, "keeps exiting: ", s->waits);
+        report(&w->watched[i], s);
+        /* Of several, one without dependencies is more likely the cause. */
+        if (!s->settled && (!*ret_open || !w->specs[i].depends_on_n))
+            *ret_open = s;
+    }
+    return KITH_DONE;
+}
+
+static int poll_until_settled(struct kith *k, const struct waiting *w, struct bytes name)
+{
+    kith_time deadline_us = ask_now() + ask_timeout_ms(k, TIMEOUT_MS) * KITH_MS;
+
+    for (;; usleep(POLL_US)) {
+        arena_reset(&k->mem);
+        struct ask a = ask_once(k, WIRE_GET_STACKS, &(struct get_stacks){name}, REQUEST_MS);
+        const struct stack_list *all = a.answer;
+        const struct stack_service *open;
+
+        if (a.result == KITH_CLIENT_UNREACHABLE)
+            ask_hang_up(k);
+        if (a.result != KITH_CLIENT_OK || a.kind != WIRE_STACK_LIST) {
+            if (ask_now() >= deadline_us)
+                return kith_failed("the host does not respond; the deploy goes on: see `kith ps`");
+            continue;
+        }
+        if (!all->stacks_n)
+            return kith_failed("the stack was removed during the deploy, or may not be seen");
+        if (examine(k, w, all->stacks, &open))
+            return KITH_FAILED;
+        if (open && ask_now() >= deadline_us)
+            return fail(k, open, "is not ready within the timeout: ", open->waits);
+        if (!open) {
+            stacks_show_services(k, all->stacks);
+            return kith_print(k);
+        }
+    }
+}
+
+int deploy_wait(struct kith *k, struct bytes stack, const struct service_spec *specs,
+                uint32_t count)
+{
+    struct arena mem = {0};
+    struct waiting w = {specs, arena_array(&mem, count, sizeof(*w.watched)), count};
+    int status = poll_until_settled(k, &w, stack);
+
+    for (uint32_t i = 0; i < count; i++)
+        buf_deinit(&w.watched[i].line);
+    arena_deinit(&mem);
+    return status;
+}

@@ -1,0 +1,162 @@
+#include "cmd/kith/short_names.h"
+
+#include "cmd/kith/ask.h"
+#include "cmd/kith/stacks.h"
+
+#include <string.h>
+#include <unistd.h>
+
+/* A host of an earlier release does not answer get_stacks at all. */
+#define REQUEST_MS 2000
+
+static bool is_one_of(const struct kith *k, const char *verbs)
+{
+    size_t len = strlen(k->verb->name);
+
+    for (const char *at = verbs; (at = strstr(at + 1, k->verb->name)) != NULL;) {
+        if (at[-1] == ' ' && at[len] == ' ')
+            return true;
+    }
+    return false;
+}
+
+/* How many of the first words name services. */
+static int count_names(const struct kith *k)
+{
+    if (!k->verb || !(k->verb->flags & FLAG_BIT(FLAG_STACK)) ||
+        (k->verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)) || !k->args.words_n)
+        return 0;
+    return is_one_of(k, " logs restart rm start stop ") ? k->args.words_n : 1;
+}
+
+/* Of SERVICE or SERVICE/SLOT. */
+static struct bytes service_part(const char *word)
+{
+    return bytes_of(word, strcspn(word, "/"));
+}
+
+/* The word with the full name; NULL: the stack has no such service. */
+static const char *in_stack(const struct stack_info *stack, const char *word, struct arena *mem)
+{
+    for (uint32_t i = 0; i < stack->services_n; i++) {
+        if (bytes_equal(stack->services[i].name, service_part(word)))
+            return arena_printf(mem, BYTES_FMT "%s", BYTES_ARG(stack->services[i].service),
+                                word + service_part(word).len);
+    }
+    return NULL;
+}
+
+/* NULL: the host did not tell. */
+static const struct stack_list *list_stacks(struct kith *k, const char *name, int timeout_ms)
+{
+    if (strlen(name) > GET_STACKS_STACK_MAX)
+        return NULL;
+    struct ask a = ask_once(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(name)}, timeout_ms);
+
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.answer : NULL;
+}
+
+/* A service that the caller may not see does not count. */
+static bool is_full_name(struct kith *k, const char *word)
+{
+    struct get_services request = {.service = service_part(word)};
+
+    if (request.service.len > GET_SERVICES_SERVICE_MAX)
+        return false;
+    struct ask a = ask_once(k, WIRE_GET_SERVICES, &request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+
+    return a.result != KITH_CLIENT_OK || a.kind != WIRE_FAILED ||
+           (((const struct failed *)a.answer)->code != FAIL_CODE_NOT_FOUND &&
+            ((const struct failed *)a.answer)->code != FAIL_CODE_NOT_ALLOWED);
+}
+
+static int resolve_in_named_stack(struct kith *k, struct arena *mem)
+{
+    int status;
+    const struct stack_info *stack = stacks_require(k, k->args.text[FLAG_STACK], &status);
+
+    for (int i = 0; stack && i < count_names(k); i++) {
+        const char *full = in_stack(stack, k->args.words[i], mem);
+
+        if (!full)
+            return kith_failed("the stack %s has no service %s: `kith ps %s` lists them",
+                               k->args.text[FLAG_STACK], k->args.words[i],
+                               k->args.text[FLAG_STACK]);
+        k->args.words[i] = full;
+    }
+    return status;
+}
+
+int short_names_resolve(struct kith *k, struct arena *mem)
+{
+    bool changes =
+        count_names(k) && is_one_of(k, " exec move restart rm rollback run scale start stop ");
+
+    if (!count_names(k) && args_has(&k->args, FLAG_STACK) &&
+        !(k->verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)) && !is_one_of(k, " logs "))
+        return kith_usage(k,
+                          "-p needs the name of a service; `kith ps` and `kith down` take a stack");
+    if (!count_names(k))
+        return KITH_DONE;
+    if (args_has(&k->args, FLAG_STACK))
+        return resolve_in_named_stack(k, mem);
+    struct stack_choice choice = stacks_choose(k, mem);
+    const struct stack_list *found = choice.name ? list_stacks(k, choice.name, REQUEST_MS) : NULL;
+
+    if (!found || !found->stacks_n || !stacks_is_chosen(choice, found->stacks))
+        return KITH_DONE;
+    for (int i = 0; i < count_names(k); i++) {
+        const char *word = k->args.words[i], *full = in_stack(found->stacks, word, mem);
+
+        if (full && !is_full_name(k, word))
+            k->args.words[i] = full;
+        else if (full && changes)
+            return kith_failed("%s could mean %s or the service outside the stack: write %s, or "
+                               "run this in another directory",
+                               word, full, full);
+    }
+    return KITH_DONE;
+}
+
+/* NULL: no stack has it, or several do, which is then said. */
+static const char *only_match(struct kith *k, const struct stack_list *all, const char *word)
+{
+    const char *match = NULL;
+
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        const char *full = in_stack(&all->stacks[i], word, &k->mem);
+
+        if (full && match) {
+            kith_tell("%s could mean %s or %s: use a full name, or -p STACK", word, match, full);
+            return NULL;
+        }
+        match = full ? full : match;
+    }
+    return match;
+}
+
+void short_names_retry(struct kith *k)
+{
+    const struct stack_list *all =
+        count_names(k) && !k->has_changed ? list_stacks(k, "", REQUEST_MS) : NULL;
+    bool replaced = false;
+
+    for (int i = 0; all && i < count_names(k); i++) {
+        const char *word = k->args.words[i], *full = only_match(k, all, word);
+
+        if (!full || is_full_name(k, word))
+            continue;
+        if (is_one_of(k, " rm ")) { /* a repeated `kith rm db` must not reach into a stack */
+            kith_tell("to remove a stack's service, use its full name %s, or -p STACK", full);
+            return;
+        }
+        for (char **arg = k->argv; *arg; arg++) {
+            replaced |= *arg == word;
+            *arg = *arg == word ? (char *)(uintptr_t)full : *arg;
+        }
+    }
+    if (!replaced)
+        return;
+    ask_hang_up(k);
+    execv("/proc/self/exe", k->argv);
+}

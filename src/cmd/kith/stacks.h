@@ -1,0 +1,26 @@
+#ifndef KITH_CMD_KITH_STACKS_H
+#define KITH_CMD_KITH_STACKS_H
+/* Which stack a command is about, and the subcommands for stacks. */
+#include "cmd/kith/kith.h"
+
+struct stack_choice {
+    const char *name;   /* NULL: the command names no stack */
+    const char *origin; /* set if the name is only that of the project's directory */
+};
+
+/* By -p, or by the Compose project of -f or of the working directory. Prints nothing. The result lies in mem. */
+struct stack_choice stacks_choose(const struct kith *k, struct arena *mem);
+/* Whether the chosen stack is this one, and not another project's with the same directory name. */
+bool stacks_is_chosen(struct stack_choice choice, const struct stack_info *stack);
+/* The stack that `name` (may be NULL) or else stacks_choose() names, in k->mem. NULL: *ret_status, and it was reported. */
+const struct stack_info *stacks_require(struct kith *k, const char *name, int *ret_status);
+
+/* Appends the table, or array, of a stack's services to k->out. */
+void stacks_show_services(struct kith *k, const struct stack_info *stack);
+
+int kith_stacks(struct kith *k);
+int kith_ps(struct kith *k);
+int kith_down(struct kith *k);
+int kith_deploy(struct kith *k);
+
+#endif

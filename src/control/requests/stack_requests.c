@@ -1,0 +1,359 @@
+#include "control/requests/stack_requests.h"
+
+#include "control/catalog/progress.h"
+#include "control/commands/deploy.h"
+#include "control/commands/resize.h"
+#include "control/common/reply.h"
+#include "control/requests/rollout.h"
+#include "wire/text.h"
+
+#include <string.h>
+
+struct listing {
+    const struct place *place;
+    const struct context *c;
+    const struct turn *t;
+    struct arena *mem;
+    bool detailed;
+};
+
+/* ---- the state of a service ---- */
+
+/* Whether this instance will not become healthy without a change. */
+static bool has_failed(const struct instance *i, const struct instance_row *says)
+{
+    return says->impossible || i->state == INSTANCE_STATE_FAILED ||
+           i->state == INSTANCE_STATE_UNHEALTHY || (i->done && !i->succeeded);
+}
+
+static void find_failure(const struct listing *l, const struct service *s,
+                         struct stack_service *ret)
+{
+    struct bytes back = rollout_back(l->t->state, s, l->mem);
+    struct ulid applied = service_applied(s);
+    const struct instance *i;
+
+    if (back.len)
+        ret->failure = bytes_str(arena_printf(l->mem, "rolled back: " BYTES_FMT, BYTES_ARG(back)));
+    INSTANCES_FOREACH (i, service_instances(ret->settled && !back.len ? NULL : s)) {
+        const struct instance_row *says = instance_says(i, l->mem);
+
+        if (!ulid_equal(&says->spec, &applied) || says->restart_stamp != s->row.restart_stamp ||
+            i->succeeded || (!back.len && !instance_placed(&l->c->catalog, i)))
+            continue;
+        if (ulid_is_zero(&ret->instance) || says->ends > ret->exits || has_failed(i, says)) {
+            ret->instance = *instance_id(i);
+            ret->exits = says->ends;
+        }
+        if (!has_failed(i, says))
+            continue;
+        if (!back.len)
+            ret->failure = bytes_str(arena_printf(
+                l->mem, "%s on " BYTES_FMT ": " BYTES_FMT,
+                i->state == INSTANCE_STATE_UNHEALTHY ? "unhealthy" : "failed",
+                BYTES_ARG(node_name(&l->c->catalog, instance_node(i))), BYTES_ARG(says->reason)));
+        return;
+    }
+}
+
+static const char *state_of(const struct service *s, const struct service_spec *spec,
+                            const struct progress *p, const struct stack_service *info)
+{
+    if (s->row.desired != DESIRED_RUNNING)
+        return s->row.desired == DESIRED_STOPPED ? "stopped" : "removing";
+    if (!info->settled && info->failure.len)
+        return p->well ? "degraded" : "failed";
+    if (!info->settled)
+        return p->well > p->changed ? "updating" : "starting";
+    if (s->job)
+        return "scheduled";
+    if (!p->wanted)
+        return "stopped";
+    if (service_finished(s, /* well= */ true) == p->wanted)
+        return "completed";
+    return spec->check.kind == CHECK_KIND_NONE ? "running" : "healthy";
+}
+
+static void list_hosts(const struct listing *l, const struct service *s, struct stack_service *ret)
+{
+    struct bytes *hosts = arena_array(l->mem, STACK_SERVICE_HOSTS_MAX_ITEMS, sizeof(*hosts));
+    const struct instance *i;
+
+    ret->hosts = hosts;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        struct bytes name = node_name(&l->c->catalog, instance_node(i));
+        uint32_t k = 0;
+
+        while (k < ret->hosts_n && !bytes_equal(hosts[k], name))
+            k++;
+        if (k == ret->hosts_n && k < STACK_SERVICE_HOSTS_MAX_ITEMS &&
+            instance_runs(&l->c->catalog, i))
+            hosts[ret->hosts_n++] = name;
+    }
+}
+
+static const char *range_text(struct arena *mem, unsigned first, unsigned more)
+{
+    if (!first)
+        return "auto";
+    return more ? arena_printf(mem, "%u-%u", first, first + more) : arena_printf(mem, "%u", first);
+}
+
+/* The port that was chosen for an entry without a number; 0: none yet. */
+static uint16_t assigned_port(const struct listing *l, const struct service *s,
+                              const struct published_port *p)
+{
+    struct service_address_row address;
+    struct wire_error err;
+    struct row row;
+
+    if (!state_look(l->t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
+        service_address_row_decode(&address, row.value, l->mem, &err))
+        return 0;
+    for (uint32_t k = 0; k < address.ports_n; k++) {
+        if (address.ports[k].inside == p->inside && address.ports[k].protocol == p->protocol)
+            return address.ports[k].port;
+    }
+    return 0;
+}
+
+static void list_resources(const struct listing *l, const struct service *s,
+                           const struct service_spec *spec, struct stack_service *ret)
+{
+    struct bytes *ports = arena_array(l->mem, spec->network.publish_n, sizeof(*ports));
+    struct bytes *volumes = arena_array(l->mem, spec->container.mounts_n, sizeof(*volumes));
+
+    for (uint32_t k = 0; k < spec->network.publish_n; k++) {
+        const struct published_port *p = &spec->network.publish[k];
+
+        ports[ret->ports_n++] = bytes_str(arena_printf(
+            l->mem, BYTES_FMT "%s%s->%s/%s", BYTES_ARG(p->address), p->address.len ? ":" : "",
+            range_text(l->mem, p->port ? p->port : assigned_port(l, s, p), p->more),
+            range_text(l->mem, p->inside, p->more), port_protocol_name(p->protocol)));
+    }
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        if (spec->container.mounts[k].kind == MOUNT_KIND_VOLUME)
+            volumes[ret->volumes_n++] = spec->container.mounts[k].volume;
+    }
+    ret->ports = ports;
+    ret->volumes = volumes;
+}
+
+static struct stack_service describe_service(const struct listing *l, const struct service *s,
+                                             const struct service_spec *spec)
+{
+    struct buf waits = {0};
+    struct progress p;
+
+    progress_look(&l->c->catalog, s, &p);
+    struct stack_service info = {.service = s->row.name,
+                                 .name = spec->stack.service,
+                                 .image = spec->container.image,
+                                 .digest = spec->container.digest,
+                                 .wanted = p.wanted,
+                                 .ready = p.well,
+                                 .settled = progress_settled(&l->c->catalog, s, &p)};
+
+    if (l->detailed && !info.settled)
+        rollout_print_waits(&waits, l->place, l->c, l->t, s, &p);
+    info.waits = wire_text_make(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITS_MAX);
+    buf_deinit(&waits);
+    find_failure(l, s, &info);
+    info.state = bytes_str(state_of(s, spec, &p, &info));
+    list_hosts(l, s, &info);
+    list_resources(l, s, spec, &info);
+    return info;
+}
+
+static struct stack_info describe_stack(const struct listing *l, const struct stack_row *row)
+{
+    struct stack_names names = stack_owned(l->t->state, STACK_SERVICE, row->name, l->mem);
+    struct stack_names volumes = stack_owned(l->t->state, STACK_VOLUME, row->name, l->mem);
+    struct stack_service *services = arena_array(l->mem, names.count, sizeof(*services));
+    struct stack_info info = {.name = row->name,
+                              .id = row->id,
+                              .origin = row->origin,
+                              .deployed_ms = row->deployed_ms,
+                              .deployed_by = row->deployed_by,
+                              .services = services,
+                              .volumes = volumes.items,
+                              .volumes_n = volumes.count < STACK_INFO_VOLUMES_MAX_ITEMS
+                                               ? volumes.count
+                                               : STACK_INFO_VOLUMES_MAX_ITEMS,
+                              .images = row->images,
+                              .images_n = l->detailed ? row->images_n : 0};
+
+    for (uint32_t k = 0; k < names.count && info.services_n < STACK_INFO_SERVICES_MAX_ITEMS; k++) {
+        const struct service *s = catalog_named(&l->c->catalog, names.items[k]);
+        const struct service_spec *spec = s ? service_spec(&l->c->catalog, s) : NULL;
+
+        if (spec && bytes_equal(spec->stack.name, row->name))
+            services[info.services_n++] = describe_service(l, s, spec);
+    }
+    return info;
+}
+
+void stack_requests_list(const struct place *place, const struct context *c, struct turn *t,
+                         const struct incoming *in)
+{
+    struct get_stacks request;
+    struct wire_error err;
+    struct arena mem = {0};
+    struct buf out = {0};
+
+    if (get_stacks_decode(&request, in->payload, /* mem= */ NULL, &err)) {
+        reply_bad(t, in, &err);
+        return;
+    }
+    struct listing l = {place, c, t, &mem, .detailed = request.stack.len > 0};
+    struct stack_names names = l.detailed
+                                   ? (struct stack_names){&request.stack, 1}
+                                   : stack_owned(t->state, STACK_ITSELF, request.stack, &mem);
+    struct stack_info *stacks = arena_array(&mem, names.count, sizeof(*stacks));
+    struct stack_list answer = {.stacks = stacks};
+    struct stack_row row;
+
+    for (uint32_t k = 0; k < names.count && answer.stacks_n < STACK_LIST_STACKS_MAX_ITEMS; k++) {
+        if (stack_row_get(t->state, STACK_ITSELF, names.items[k], &row, &mem))
+            stacks[answer.stacks_n++] = describe_stack(&l, &row);
+    }
+    stack_list_encode(&out, &answer);
+    reply_send(t, in, WIRE_STACK_LIST, &out);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
+/* ---- the plan ---- */
+
+struct changes {
+    struct bytes items[PLAN_STEP_CHANGES_MAX_ITEMS];
+    uint32_t count;
+};
+
+static void note(struct changes *all, const char *what)
+{
+    if (all->count < PLAN_STEP_CHANGES_MAX_ITEMS)
+        all->items[all->count++] = bytes_str(what);
+    else
+        all->items[all->count - 1] = bytes_str("and more");
+}
+
+static void compare_fields(struct changes *all, const struct wire_struct *type, const void *is,
+                           const void *next)
+{
+    for (uint32_t k = 0; k < type->fields_n; k++) {
+        const struct wire_field *f = &type->fields[k];
+
+        if (f->sub == &sealed_bundle_struct || wire_field_equal(f, is, next))
+            continue;
+        if (f->sub == &container_spec_struct || f->sub == &network_spec_struct)
+            compare_fields(all, f->sub, wire_field_at(f, is), wire_field_at(f, next));
+        else if (type != &bundle_struct || strcmp(f->name, "env") != 0)
+            note(all, f->name);
+    }
+}
+
+static void compare_variables(struct changes *all, const struct bundle *is,
+                              const struct bundle *next, struct arena *mem)
+{
+    for (uint32_t a = 0, b = 0; a < is->env_n || b < next->env_n;) {
+        int order = a == is->env_n     ? 1
+                    : b == next->env_n ? -1
+                                       : bytes_compare(is->env[a].name, next->env[b].name);
+        struct bytes name = order < 0 ? is->env[a].name : next->env[b].name;
+
+        if (order || !bytes_equal(is->env[a].value, next->env[b].value))
+            note(all, arena_printf(mem, "%s$" BYTES_FMT,
+                                   order < 0 ? "-"
+                                   : order   ? "+"
+                                             : "",
+                                   BYTES_ARG(name)));
+        a += order <= 0;
+        b += order >= 0;
+    }
+}
+
+static struct plan_step plan_service(const struct context *c, const struct turn *t,
+                                     const struct service_spec *spec, const struct bundle *bundle,
+                                     struct arena *mem)
+{
+    const struct service *s = catalog_named(&c->catalog, spec->name);
+    struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
+    struct changes *all = arena_alloc(mem, sizeof(*all));
+    struct bundle former;
+
+    if (!s)
+        return step;
+    const struct service_spec *is = service_spec(&c->catalog, s);
+    struct service_spec next = resize_kept(is, spec);
+
+    compare_fields(all, &service_spec_struct, is, &next);
+    if (is->count == next.count && s->counted && s->count.count != next.count && !next.scale.max)
+        note(all, "count");
+    if (bundles_open(&former, c, t->state, is, mem)) {
+        note(all, "environment");
+    } else {
+        compare_fields(all, &bundle_struct, &former, bundle);
+        compare_variables(all, &former, bundle, mem);
+        bundles_wipe(&former);
+    }
+    step.changes = all->items;
+    step.changes_n = all->count;
+    step.action = all->count          ? PLAN_ACTION_UPDATE
+                  : deploy_revives(s) ? PLAN_ACTION_START
+                                      : PLAN_ACTION_UNCHANGED;
+    return step;
+}
+
+static void answer_plan(const struct context *c, struct turn *t, const struct incoming *in,
+                        const struct deploy *d, struct arena *mem)
+{
+    const struct deployment *asked = d->request.deployment;
+    struct plan_step *steps =
+        arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
+    struct deploy_plan plan = {.steps = steps};
+    struct buf out = {0};
+
+    for (uint32_t k = 0; k < d->request.specs_n; k++)
+        steps[plan.steps_n++] = plan_service(c, t, &d->request.specs[k], &asked->bundles[k], mem);
+    for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
+        steps[plan.steps_n++] = (struct plan_step){
+            .service = service_spec(&c->catalog, catalog_named(&c->catalog, d->orphans.items[k]))
+                           ->stack.service,
+            .action = asked->remove_orphans ? PLAN_ACTION_REMOVE : PLAN_ACTION_ORPHAN};
+    deploy_plan_encode(&out, &plan);
+    reply_send(t, in, WIRE_DEPLOY_PLAN, &out);
+    buf_deinit(&out);
+}
+
+void stack_requests_plan(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct vet_error why = {0};
+    struct arena mem = {0};
+    struct get_plan request;
+    struct wire_error err;
+    struct deploy d;
+
+    if (get_plan_decode(&request, in->payload, &mem, &err)) {
+        reply_bad(t, in, &err);
+        arena_deinit(&mem);
+        return;
+    }
+    struct apply apply = {
+        .specs = request.specs, .specs_n = request.specs_n, .deployment = &request.deployment};
+    struct ulid *ids = arena_array(&mem, apply.specs_n, sizeof(*ids));
+
+    for (uint32_t k = 0; k < apply.specs_n; k++) {
+        const struct service *s = catalog_named(&c->catalog, apply.specs[k].name);
+
+        ids[k] = s ? s->id : turn_ulid(t);
+    }
+    if (deploy_prepare(&d, c, t, &apply, ids, &mem, &why))
+        answer_plan(c, t, in, &d, &mem);
+    else
+        turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT "%s%s", BYTES_ARG(why.service),
+                  why.service.len ? ": " : "", buf_cstr(&why.text));
+    deploy_deinit(&d);
+    buf_deinit(&why.text);
+    arena_deinit(&mem);
+}

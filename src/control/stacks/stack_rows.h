@@ -1,0 +1,46 @@
+#ifndef KITH_CONTROL_STACK_ROWS_H
+#define KITH_CONTROL_STACK_ROWS_H
+/*
+ * The rows of table stack: one for each stack, and one for each service, volume and network that a stack owns.
+ *
+ * A service belongs to the stack that its specification names. Its ownership row repeats that for the threads that
+ * check permissions, which have no specifications (auth/rolebook.h). A volume's row outlives `kith down`, so that no
+ * other stack gets its data.
+ */
+#include "control/common/context.h"
+#include "wire/gen/stack.h"
+
+enum stack_row_kind {
+    STACK_ITSELF = 'S',
+    STACK_SERVICE = ROLEBOOK_STACK_SERVICE,
+    STACK_VOLUME = 'v',
+    STACK_NETWORK = 'n',
+};
+
+/* The result lies in mem. False: there is no such row. */
+bool stack_row_get(const struct state *state, enum stack_row_kind kind, struct bytes name,
+                   struct stack_row *ret, struct arena *mem);
+/* The stack that owns this name; empty: none. */
+struct bytes stack_owner(const struct state *state, enum stack_row_kind kind, struct bytes name,
+                         struct arena *mem);
+/* Writes nothing if the row has this value already. */
+void stack_row_put(struct context *c, struct turn *t, enum stack_row_kind kind, struct bytes name,
+                   const struct stack_row *row);
+void stack_row_delete(struct context *c, struct turn *t, enum stack_row_kind kind,
+                      struct bytes name);
+
+struct stack_names {
+    struct bytes *items; /* ordered */
+    uint32_t count;
+};
+
+/* The names of this kind that a stack owns. With an empty `stack`, those of all stacks. */
+struct stack_names stack_owned(const struct state *state, enum stack_row_kind kind,
+                               struct bytes stack, struct arena *mem);
+
+/* The name that a service's slots keep their data under. No service outside a stack can have it. */
+struct bytes stack_data_name(struct bytes service, const struct ulid *stack_id, struct arena *mem);
+/* Whether stack_data_name() gave this name to a service of that stack. */
+bool stack_has_data_name(const struct ulid *stack_id, struct bytes name);
+
+#endif
