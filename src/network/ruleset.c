@@ -16,6 +16,8 @@ enum set {
     SET_MEMBERS,
     SET_INTERNAL,
     SET_SELF,
+    SET_CONFINED,
+    SET_GUARDED,
     MAP_REDIRECTS,
     MAP_SERVICES,
     MAP_SERVICE_BACKENDS,
@@ -39,6 +41,8 @@ static const struct {
     [SET_MEMBERS] = {"members", "typeof iifgroup . ip daddr", "na"},
     [SET_INTERNAL] = {"internal", "typeof iifgroup", "n"},
     [SET_SELF] = {"self", "type ipv4_addr . ipv4_addr", "aa"},
+    [SET_CONFINED] = {"confined", "type mark . ipv4_addr", "na"},
+    [SET_GUARDED] = {"guarded", "type ipv4_addr", "a"},
     [MAP_REDIRECTS] = {"redirects",
                        "type ipv4_addr . ipv4_addr . inet_service : ipv4_addr . inet_service",
                        "aan", "an"},
@@ -88,7 +92,10 @@ static const struct {
      "iifgroup . ip daddr != @members drop\n"
      "iifname \"kithv*\" iifgroup @internal ip daddr != $range drop\n"
      "jump translate\n"},
-    {"own", "nat hook output priority -101", "jump translate\n"},
+    {"own", "nat hook output priority -101",
+     "meta mark $confined ip daddr $range meta mark . ip daddr != @confined drop\n"
+     "meta mark $confined ip daddr @guarded meta mark . ip daddr != @confined drop\n"
+     "jump translate\n"},
     {"vouch", "filter hook prerouting priority filter",
      "ip daddr $range meta mark set meta mark | $seen\n"
      "ip saddr $range meta mark set meta mark | $seen\n"},
@@ -191,6 +198,11 @@ void ruleset_make(struct ruleset *r, const struct network_plan *p)
     for (uint32_t i = 0; i < p->members_n; i++)
         add(&all, (struct ruleset_element){
                       SET_MEMBERS, {p->members[i].group, p->members[i].address}, {0}});
+    for (uint32_t i = 0; i < p->confined_n; i++)
+        add(&all, (struct ruleset_element){
+                      SET_CONFINED, {p->confined[i].group, p->confined[i].address}, {0}});
+    for (uint32_t i = 0; i < p->guarded_n; i++)
+        add(&all, (struct ruleset_element){SET_GUARDED, {p->guarded[i]}, {0}});
     for (uint32_t i = 0; i < p->containers_n; i++) {
         const struct plan_container *c = &p->containers[i];
 
@@ -332,6 +344,7 @@ static void write_variables(struct buf *out, const struct ruleset *r)
     buf_printf(out, "define resolver = %s\n", ipv4_text(range_resolver(r->range)).s);
     buf_printf(out, "define mesh = %s\n", ipv4_text(range_mesh(r->range)).s);
     buf_printf(out, "define gateway = %s\n", ipv4_text(block_gateway(r->block)).s);
+    buf_printf(out, "define confined = %u-%u\n", RULESET_CONFINED, RULESET_CONFINED_LAST);
     buf_printf(out, "define resolver_port = %u\ndefine seen = %u\n", RANGE_RESOLVER_PORT,
                RULESET_MARK);
 }

@@ -383,6 +383,11 @@ static int make(struct start *s)
     network_close(&s->network);
     if (rc == 0)
         rc = secrets_tell_box(s->box->secrets, s->box->control, s->why, s->why_size);
+    if (rc == 0 && s->intent->network.mode == NETWORK_MODE_HOST &&
+        container_capabilities(spec, /* own_network= */ false) & CAPABILITY_NET_BIND_SERVICE)
+        portmap_allow_low_ports(s->box->pid);
+    if (rc == 0)
+        rc = network_confine(s->intent, /* process= */ NULL, s->box->pid, s->why, s->why_size);
     if (rc == 0 && spec->listens_n > 0 &&
         portmap_attach(s->box->pid, spec->listens, spec->listens_n, s->why, s->why_size) != 0)
         rc = CHILD_HOST;

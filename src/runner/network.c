@@ -4,6 +4,7 @@
 #include "os/procfs.h"
 #include "runner/child.h"
 #include "runtime/netdev.h"
+#include "runtime/portmap.h"
 #include "runtime/resolv_conf.h"
 #include "runtime/rundir.h"
 
@@ -171,4 +172,24 @@ void network_close(struct container_network *n)
     if (n->netns != NULL)
         close(n->fd);
     n->netns = NULL;
+}
+
+int network_confine(const struct run_intent *intent, struct confined *process, pid_t container,
+                    char *why, size_t why_size)
+{
+    const struct network_start *net = &intent->network;
+
+    if (!net->mark || geteuid() != 0) /* without root this host has no private networks */
+        return 0;
+    bool marked =
+        (process == NULL || confine_make_unified(process, ulid_text(&intent->instance).s) == 0) &&
+        portmap_mark_sockets(process != NULL ? process->unified : NULL, container, net->mark) == 0;
+
+    if (marked || !net->mark_required)
+        return 0;
+    snprintf(
+        why, why_size,
+        "this host cannot keep it out of the private networks of other stacks; mount cgroup2 and "
+        "allow BPF, or give it a private network");
+    return CHILD_HOST;
 }

@@ -7,7 +7,10 @@
  * passes the host's nftables table. The namespace and the pair disappear with the container's last process.
  */
 #include "base/arena.h"
+#include "runtime/confine.h"
 #include "wire/gen/run.h"
+
+#include <sys/types.h>
 
 struct container_network {
     int fd;                  /* of the namespace; -1: it has the host's */
@@ -20,5 +23,10 @@ int network_open(struct container_network *ret, const struct run_intent *intent,
                  const char *dir, struct arena *mem, char *why, size_t why_size);
 /* Once runc has joined the namespace, or has failed. Fine with a zeroed one. */
 void network_close(struct container_network *n);
+
+/* Marks the sockets of a confined service (control/network/confining.h), before its program starts. A plain process
+ * gets a cgroup for that in *process; a container is given by its first process. 0, or as network_open(). */
+int network_confine(const struct run_intent *intent, struct confined *process, pid_t container,
+                    char *why, size_t why_size);
 
 #endif

@@ -306,6 +306,41 @@ int confine_make(struct confined *ret, const char *root, const struct usage_limi
     return 0;
 }
 
+/* False: no cgroup2 is mounted. */
+static bool find_unified(char ret[PATH_MAX], const char *name, bool create_parent)
+{
+    struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
+    unsigned n = cgroup_mounts("", mounts), i = 0;
+    char above[PATH_MAX];
+    while (i < n && !mounts[i].v2)
+        i++;
+    errno = ENOENT;
+    if (i == n)
+        return false;
+    find_v2(above, "", &mounts[i]);
+    if (create_parent && has_systemd(""))
+        (void)enter_scope(above);
+    else if (create_parent)
+        mkdir(above, 0755);
+    return snprintf(ret, PATH_MAX, "%s/%s", above, name) < PATH_MAX;
+}
+
+int confine_make_unified(struct confined *c, const char *name)
+{
+    if (find_unified(c->unified, name, /* create_parent= */ true) &&
+        (mkdir(c->unified, 0755) == 0 || errno == EEXIST))
+        return 0;
+    c->unified[0] = '\0';
+    return 1;
+}
+
+int confine_join_unified(const char *name)
+{
+    char dir[PATH_MAX];
+    return find_unified(dir, name, /* create_parent= */ false) && access(dir, F_OK) == 0 &&
+           put(dir, "cgroup.procs", "0") != 0;
+}
+
 int confine_place(char ret[PATH_MAX], const char *root, const char *name)
 {
     char path[PATH_MAX], above[PATH_MAX];
@@ -329,7 +364,7 @@ int confine_enter(const struct confined *c)
     for (int kind = 0; kind < CONFINE_KINDS; kind++)
         if (c->dirs[kind][0] != '\0' && put(c->dirs[kind], "cgroup.procs", "0") != 0)
             return 1;
-    return 0;
+    return c->unified[0] != '\0' && put(c->unified, "cgroup.procs", "0") != 0;
 }
 
 bool confine_ran_out(const struct confined *c)
@@ -406,6 +441,8 @@ void confine_remove(const struct confined *c)
     for (int kind = 0; kind < CONFINE_KINDS; kind++)
         if (c->dirs[kind][0] != '\0')
             remove_group(c->dirs[kind]);
+    if (c->unified[0] != '\0')
+        remove_group(c->unified);
 }
 
 void confine_sweep(const char *root, const char *name)

@@ -17,7 +17,8 @@ enum { CONFINE_CPU, CONFINE_MEMORY, CONFINE_PROCESSES, CONFINE_KINDS };
 
 struct confined {
     char dirs[CONFINE_KINDS]
-             [PATH_MAX]; /* its group for each limit; empty: it has none of that kind */
+             [PATH_MAX];    /* its group for each limit; empty: it has none of that kind */
+    char unified[PATH_MAX]; /* its group in cgroup2, by confine_make_unified(); else empty */
     bool v2;
 };
 
@@ -27,6 +28,11 @@ bool confine_wanted(const struct usage_limits *l);
  * cannot do. */
 int confine_make(struct confined *ret, const char *root, const struct usage_limits *l,
                  const char *name, char *why, size_t why_size);
+
+/* Adds a group in cgroup2 for BPF programs, whether or not it has limits. 0, or 1 with errno. */
+int confine_make_unified(struct confined *c, const char *name);
+/* The calling process enters that group of an instance, if there is one. 0, or 1 with errno. */
+int confine_join_unified(const char *name);
 
 /* The same group by the name that runc has for it (cgroupsPath), which makes it, in all that this host has, or takes
  * what confine_make() made. 0, or 1 with errno. */

@@ -50,7 +50,7 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
     struct ulid_text id = ulid_text(&p->instance);
     struct run_intent intent;
     const char *mounts = NULL;
-    char **argv = arena_array(mem, p->argv_n + 5, sizeof *argv);
+    char **argv = arena_array(mem, p->argv_n + 7, sizeof *argv);
     unsigned n = 0;
     if (!rundir_path(run, p->data, "run", NULL) || !rundir_path(dir, run, id.s, NULL) ||
         !rundir_path(state, dir, "state", NULL) || access(state, F_OK) != 0 ||
@@ -61,6 +61,10 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
     if (boxed)
         folders.data = "";
     argv[n++] = arena_printf(mem, "%s", p->kith_run);
+    if (!boxed && intent.network.mark != 0) {
+        argv[n++] = arena_printf(mem, "join");
+        argv[n++] = arena_printf(mem, "%s", id.s);
+    }
     argv[n++] = arena_printf(mem, "%s", boxed ? "call" : "check");
     if (boxed) {
         argv[n++] = arena_printf(mem, "%s/boxes/%s", p->data, id.s);

@@ -1,12 +1,12 @@
 #ifndef KITH_SHELL_PORTMAP_H
 #define KITH_SHELL_PORTMAP_H
 /*
- * Programs of images listen where their makers chose, port 80 say, and several of them share a host's network. So the
- * kernel gives them another port for that one: where a process of the container binds port 80 it gets 20001, and where
- * it connects to port 80 of its own localhost it gets there, too. Nothing stands in the way of what is sent then.
+ * Port mapping for containers on the host's network. Programs in images listen on fixed ports, such as 80. Where a
+ * process of the container binds port 80, the kernel gives it 20001 instead. The same happens where it connects or sends
+ * to port 80 of localhost, and the kernel reports port 80 back to it. Packets are not touched.
  *
- * By programs of three instructions a port, attached to the container's control group (BPF_PROG_TYPE_CGROUP_SOCK_ADDR,
- * bind and connect; Linux 4.17). It needs a mounted cgroup2, with or without controllers; they go with the group.
+ * BPF programs on the container's cgroup do this (BPF_PROG_TYPE_CGROUP_SOCK_ADDR). They need a mounted cgroup2, with or
+ * without controllers, and disappear with the cgroup.
  */
 #include "wire/gen/service.h"
 
@@ -14,5 +14,12 @@
 
 /* For the group that `pid` is in. 0, or 1 with the reason in *why. */
 int portmap_attach(pid_t pid, const struct port_map *maps, uint32_t n, char *why, size_t why_size);
+/* Lets all processes of that cgroup bind ports below 1024, also after they change their user. Without cgroup2 or before
+ * Linux 5.12 it does nothing. */
+void portmap_allow_low_ports(pid_t pid);
+
+/* Every socket that is created in a cgroup gets the mark: in the directory `dir` or, for NULL, in the cgroup of `pid`.
+ * 0, or 1: it cannot be done here. */
+int portmap_mark_sockets(const char *dir, pid_t pid, uint32_t mark);
 
 #endif

@@ -236,7 +236,7 @@ def refused(cluster, text, *parts):
 
 
 def port_conflicts(cluster):
-    """A port that a service or a program of any host has is refused, and its holder is named."""
+    """A port that another service has is refused, and its holder is named."""
     refused(cluster, service(cluster, "second", "", '{publish: ["8079-8080:79-80"]}'), "8080/tcp", "service web")
     refused(cluster, "service: second\nrun: {exec: [sleep, '9']}\nports: {http: 8080}\n", "8080", "service web")
 

@@ -3,6 +3,8 @@
  *
  *     kith-run DIR                          runs what DIR/intent says, see runtime/rundir.h
  *     kith-run check USER DIR PROGRAM...    runs a health check, see runner/check.h
+ *     kith-run join INSTANCE check ...      the same in the cgroup of a confined instance
+ *     kith-run connect PID ADDRESS PORT     carries a connection of `kith forward`, see runner/connect.h
  *     kith-run call BOX PROGRAM...          runs a program in a container, see runner/call.h
  *     kith-run measure FOLDER...            says how large folders are, see runner/measure.h
  *     kith-run clean DATA                   makes room on a full disk, see runner/clean.h
@@ -28,6 +30,7 @@
 #include "runner/hook.h"
 #include "runner/lease.h"
 #include "runner/measure.h"
+#include "runner/network.h"
 #include "runner/reload.h"
 #include "runner/rsh.h"
 #include "runner/secrets.h"
@@ -403,6 +406,8 @@ static int prepare(struct run *r, char *why, size_t why_size)
     bool boxed = r->intent.container.image.len > 0;
     rc = boxed ? 0 : get_artifact(r, why, why_size);
     if (rc == 0 && !boxed)
+        rc = network_confine(&r->intent, &r->confined, /* container= */ 0, why, why_size);
+    if (rc == 0 && !boxed)
         rc = files_begin(&r->files, &r->intent, why, why_size);
     if (boxed)
         return start_box(r, why, why_size);
@@ -460,6 +465,8 @@ static int run(const char *dir)
 int main(int argc, char **argv)
 {
     (void)prctl(PR_SET_NAME, "kith-run", 0, 0, 0); /* "exe", after a change of its program */
+    if (argc >= 7 && strcmp(argv[1], "join") == 0)
+        return confine_join_unified(argv[2]) != 0 ? 127 : check_run(argv[4], argv[5], argv + 6);
     if (argc >= 5 && strcmp(argv[1], "check") == 0)
         return check_run(argv[2], argv[3], argv + 4);
     if (argc >= 4 && strcmp(argv[1], "call") == 0)

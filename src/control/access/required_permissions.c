@@ -191,6 +191,7 @@ static void spec_needs(struct needs *n, const struct service_spec *spec)
     stack_needs(n, spec);
     if (bytes_starts(spec->name, bytes_str(OWN_SERVICES)))
         NEED_ALL(RUN, ANY);
+    needs_network(n, spec);
     spec_walk(spec, value_needs, &(struct spec_permissions){n, spec});
 }
 

@@ -24,7 +24,7 @@ enum needs_result { NEEDS_FOUND, NEEDS_UNTAUGHT, NEEDS_UNREADABLE };
 
 enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err);
 
-/* -- between required_permissions.c, needs_endpoints.c and needs_keys.c -- */
+/* -- between required_permissions.c and the files needs_*.c -- */
 
 /* For a `struct needs *n`. */
 #define NEED(right, kind, name)                                                                    \
@@ -34,6 +34,9 @@ enum needs_result needs_find(struct needs *n, const struct incoming *in, struct 
 void needs_add(struct needs *n, enum access_right right, struct access_object object);
 /* On this peer's own host, as a node, an agent or the place of sessions. */
 void needs_here(struct needs *n, enum access_right right, enum object_kind kind);
+
+/* What its network settings need beyond that of the service itself. */
+void needs_network(struct needs *n, const struct service_spec *spec);
 
 /* `request` is the decoded message of each. */
 void needs_register(struct needs *n, const void *request);

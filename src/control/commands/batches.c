@@ -5,6 +5,7 @@
 #include "control/commands/dry_run.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
+#include "control/network/confining.h"
 #include "wire/text.h"
 
 bool batch_read(const struct state *state, const struct ulid *id, struct batch_row *ret,
@@ -149,6 +150,8 @@ static void bind_names(struct draft *r, struct submit_batch *batch)
                                       : NULL;
 
         steps[k] = batch->steps[k];
+        steps[k].specs = confining_apply(&r->control->context.catalog, r->in, steps[k].specs,
+                                         steps[k].specs_n, &r->mem);
         steps[k].service = s ? s->id : (struct ulid){0};
     }
     batch->steps = steps;

@@ -15,6 +15,7 @@
 #include "control/commands/vet.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
+#include "control/network/confining.h"
 
 #define HALT_KEY     "halt"
 #define WARNINGS_MAX 4u /* in the answer to an apply: `kith refs` has all */
@@ -177,8 +178,12 @@ void command_take_apply(struct control *c, struct turn *t, const struct incoming
         draft_service(&r, &id);
         draft_arg(&r, "service", request->specs[k].name);
     }
+    struct apply confined = *request;
+
+    confined.specs =
+        confining_apply(&c->context.catalog, in, request->specs, request->specs_n, &r.mem);
     if (draft_is_open(&r))
-        carry_out_apply(&r, request);
+        carry_out_apply(&r, &confined);
     draft_deinit(&r);
 }
 

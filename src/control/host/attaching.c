@@ -5,6 +5,7 @@
 #include "control/network/network.h"
 #include "network/network_names.h"
 #include "network/network_range.h"
+#include "network/ruleset.h"
 
 #define GROUP_FIRST 0x4b0001u /* far from the small numbers that administrators use */
 
@@ -152,6 +153,11 @@ static bool awaits_owner(struct locals *locals, struct context *c, struct turn *
     {
         if (!s || !ulid_equal(&owner->service, &s->id) || owner->phase != PHASE_UP)
             continue;
+        if (!attaching_has_namespace(
+                owner->spec)) /* it would have capabilities meant for a network of its own */
+            return refuse(
+                locals, c, t, i,
+                bytes_str("the service whose network it shares is on the host's; use mode host"));
         attaching_load(i, &(struct network_attachment){.address = owner->network.address,
                                                        .joined = owner->id,
                                                        .joined_pid = owner->pid});
@@ -165,14 +171,34 @@ static bool awaits_owner(struct locals *locals, struct context *c, struct turn *
 
 /* ---- all modes ---- */
 
+static uint32_t mark_for(struct locals *locals, struct bytes stack)
+{
+    uint32_t highest = RULESET_CONFINED;
+    struct local *other;
+
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        if (other->network.mark && bytes_equal(other->network.stack, stack))
+            return other->network.mark;
+        highest = other->network.mark > highest ? other->network.mark : highest;
+    }
+    return highest < RULESET_CONFINED_LAST ? highest + 1
+                                           : RULESET_CONFINED; /* which reaches nothing */
+}
+
 bool attaching_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     if (spec_is_private(i->spec))
         return awaits_plan(locals, c, t, i);
     if (i->spec->network.mode == NETWORK_MODE_SERVICE)
         return awaits_owner(locals, c, t, i);
-    if (i->network.address || i->network.joined_pid)
-        attaching_load(i, &(struct network_attachment){0});
+    struct network_attachment wanted = {0};
+
+    if (i->spec->network.confined)
+        wanted = (struct network_attachment){.stack = i->spec->stack.name,
+                                             .mark = mark_for(locals, i->spec->stack.name)};
+    if (wanted.mark || i->network.mark || i->network.address || i->network.joined_pid)
+        attaching_load(i, &wanted);
     return false;
 }
 
@@ -203,6 +229,8 @@ struct network_start attaching_start(const struct context *c, const struct local
         .mtu = i->network.group ? c->network->status.mtu : 0,
         .resolver = i->network.address ? range_resolver(c->network->range) : 0,
         .joined = i->network.joined,
+        .mark = i->network.mark,
+        .mark_required = i->network.mark && c->network->active,
         .host_address = hostaddr_here(&c->host),
         .dns = spec->dns,
         .dns_n = spec->dns_n,

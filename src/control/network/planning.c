@@ -5,8 +5,10 @@
 #include "control/network/attachment.h"
 #include "network/network_names.h"
 #include "network/network_range.h"
+#include "network/ruleset.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define MESH_BASE 0x7f4d0000u /* 127.77.0.0, see mesh_addresses.h */
 
@@ -24,7 +26,7 @@ struct builder {
     struct network_plan *plan;
     const struct container *containers; /* of all hosts, grouped by service */
     uint32_t containers_n;
-    struct buf members, names, redirects, ports;
+    struct buf members, names, redirects, ports, confined;
 };
 
 #define PUSH(list, ...) buf_append((list), &(__VA_ARGS__), sizeof(__VA_ARGS__))
@@ -459,6 +461,76 @@ static void fill_containers(struct builder *b, const struct plan_service *backen
     b->plan->containers_n = n;
 }
 
+/* ---- confined services of this host ---- */
+
+struct guarded {
+    uint32_t address;
+    struct bytes stack;
+};
+
+/* All addresses of this host's mesh that lead to a private service, those for single callers too. */
+static const struct guarded *fill_guarded(struct builder *b)
+{
+    struct mesh_addresses *mesh = b->in->context->mesh;
+    struct buf all = {0};
+
+    for (struct bytes name = {0}; (name = mesh_addresses_next(mesh, name)).len;) {
+        const uint8_t *end = memchr(name.data, MESH_CALLED_BY, name.len);
+        const struct service *s =
+            catalog_find(b->catalog, end ? bytes_of(name.data, (size_t)(end - name.data)) : name);
+        const struct private_service *to =
+            s ? private_services_find(b->in->services, &s->id) : NULL;
+
+        if (!to)
+            continue;
+        struct guarded one = {MESH_BASE + mesh_number(mesh, name), to->networks.stack};
+
+        PUSH(&all, one);
+    }
+    const struct guarded *list = finish(b, &all, sizeof(*list), &b->plan->guarded_n);
+    uint32_t *addresses = arena_array(b->in->mem, b->plan->guarded_n, sizeof(*addresses));
+
+    for (uint32_t k = 0; k < b->plan->guarded_n; k++)
+        addresses[k] = list[k].address;
+    b->plan->guarded = addresses;
+    return list;
+}
+
+static void allow(struct builder *b, const struct network_attachment *from, struct bytes stack,
+                  uint32_t address)
+{
+    struct plan_member member = {from->mark, address};
+
+    if (address && bytes_equal(from->stack, stack))
+        PUSH(&b->confined, member);
+}
+
+static void fill_confined(struct builder *b)
+{
+    const struct state *state = b->in->turn->state;
+    struct bytes self = ulid_bytes(&b->catalog->self);
+    const struct guarded *guarded = fill_guarded(b);
+
+    for (const struct row *row = state_first(state, TABLE_ID_INSTANCE, self); row;
+         row = state_next(state, row, self)) {
+        const struct instance *i = catalog_instance_of(b->catalog, row);
+        const struct network_attachment *from = i ? &instance_says(i, b->in->mem)->network : NULL;
+
+        if (!from || from->mark <= RULESET_CONFINED || !from->stack.len ||
+            !instance_state_runs((enum instance_state)i->state))
+            continue;
+        for (uint32_t k = 0; k < b->containers_n; k++)
+            allow(b, from, b->containers[k].row->network.stack,
+                  b->containers[k].row->network.address);
+        for (uint32_t k = 0; k < b->in->services->count; k++)
+            allow(b, from, b->in->services->items[k].networks.stack,
+                  b->in->services->items[k].address);
+        for (uint32_t k = 0; k < b->plan->guarded_n; k++)
+            allow(b, from, guarded[k].stack, guarded[k].address);
+    }
+    b->plan->confined = finish(b, &b->confined, sizeof(*b->plan->confined), &b->plan->confined_n);
+}
+
 /* ---- peers ---- */
 
 static int compare_peers(const void *a, const void *b)
@@ -497,6 +569,7 @@ void planning_fill(struct planning *p, struct network_plan *plan)
     struct plan_service *services = fill_services(&b);
 
     fill_containers(&b, services);
+    fill_confined(&b);
     finish_services(&b, services);
     finish_names(&b);
     plan->members = finish(&b, &b.members, sizeof(*plan->members), &plan->members_n);
