@@ -20,3 +20,4 @@ fuzz_targets += {'schema': [kith_bus_rpc_dep]}
 fuzz_targets += {'earn': [kith_earn_dep]}
 fuzz_targets += {'rules': [kith_bus_rules_dep], 'rule_run': [kith_bus_rules_dep]}
 fuzz_targets += {'compose': [kith_compose_dep]}
+fuzz_targets += {'network': [kith_network_dep, kith_runtime_dep]}

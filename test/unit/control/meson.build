@@ -60,6 +60,7 @@ unit_modules = [
     'kv/paxos/proposer',
     'kv/paxos/voting',
     'kv/sessions',
+    'network/network_seeds',
     'placement/balance',
     'placement/colocation',
     'placement/devices',

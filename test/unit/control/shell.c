@@ -110,6 +110,8 @@ static void start(struct node *n, const struct effect_start *e)
     p->instance = e->instance;
     p->pid = ++n->world->last_pid;
     p->running = true;
+    p->address = e->network.address;
+    p->group = e->network.group;
     for (uint32_t k = 0; k < e->env_n && used < sizeof(p->env); k++)
         used += (size_t)snprintf(p->env + used, sizeof(p->env) - used, BYTES_FMT "=" BYTES_FMT ";",
                                  BYTES_ARG(e->env[k].key), BYTES_ARG(e->env[k].value));
@@ -408,9 +410,22 @@ static void mend(struct node *n, const struct effect_mend *e)
     world_later(n->world, n->index, KITH_SEC, answer);
 }
 
+static void apply_plan(struct node *n, const struct network_plan *plan)
+{
+    struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_NETWORK};
+
+    if (n->world->on_plan)
+        n->world->on_plan(n, plan);
+    answer.event.network = (struct network_status){.number = plan->number, .mtu = 1420};
+    world_later(n->world, n->index, LATENCY, answer);
+}
+
 void shell_do(struct node *n, const struct effect *e)
 {
     switch (e->kind) {
+    case EFFECT_NETWORK:
+        apply_plan(n, &e->network);
+        break;
     case EFFECT_CLAIM:
         claim(n, &e->claim);
         break;

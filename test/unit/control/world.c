@@ -258,6 +258,9 @@ static void take_event(struct node *n, struct turn *t, struct pending *p)
     case EVENT_ZONE_READ:
         control_zone_read(n->control, t, &p->event.zone_read);
         break;
+    case EVENT_NETWORK:
+        control_network(n->control, t, &p->event);
+        break;
     case EVENT_MENDED:
     case EVENT_NOTIFIED:
         control_acted(n->control, t, &p->event);

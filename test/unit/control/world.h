@@ -36,7 +36,8 @@ struct process {
     struct bound_port ports[8];
     char port_names[8][16];
     uint32_t ports_n;
-    bool sick; /* this very one */
+    uint32_t address, group; /* in a private network */
+    bool sick;               /* this very one */
     struct process *next;
 };
 
@@ -94,6 +95,8 @@ struct world {
         grows;            /* bytes of each instance's folder, and how many come from look to look */
     const char *bad_path; /* checks of it fail everywhere; NULL: none */
     uint16_t taken_port;  /* on every host by somebody else; 0: none */
+    struct network_range range; /* of hosts that start from now on; zero: the default */
+    void (*on_plan)(struct node *n, const struct network_plan *plan); /* may be NULL */
     struct {
         char service[32];
         unsigned traits;

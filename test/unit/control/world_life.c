@@ -114,6 +114,7 @@ static void boot(struct node *n)
         .claims = n->claims,
         .port_low = 20000,
         .port_high = 20009,
+        .network_range = n->world->range,
         .lookups = true,
         .history = n->index != 2,
         .sign_secret = {(uint8_t)(n->index + 1)},

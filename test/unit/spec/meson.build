@@ -5,6 +5,7 @@ unit_modules = [
     'errors',
     'flag_file',
     'function_keys',
+    'network_keys',
     'spec_load',
     'scale_keys',
     'scenario',

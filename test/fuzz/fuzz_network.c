@@ -1,0 +1,45 @@
+/* The small parsers of private networks: published ports, ranges, resolv.conf and netlink attributes. */
+#include "network/network_range.h"
+#include "network/published_text.h"
+#include "runtime/netlink.h"
+#include "runtime/resolv_conf.h"
+
+#include <assert.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_port(struct bytes input)
+{
+    struct published_port port = {0}, again = {0};
+    struct buf text = {0};
+
+    if (published_text_read(&port, input))
+        return;
+    published_text_write(&text, &port);
+    const char *wrong = published_text_read(&again, buf_bytes(&text));
+
+    assert(!wrong && wire_equal(&published_port_struct, &port, &again));
+    buf_deinit(&text);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct bytes input = bytes_of(data, size);
+    struct network_range range;
+    struct buf text = {0};
+    uint32_t address;
+
+    read_port(input);
+    if (ipv4_parse(&address, input))
+        assert(bytes_equal_str(input, ipv4_text(address).s));
+    if (range_parse(&range, input))
+        assert(range_blocks(range) && range_has(range, range_resolver(range)));
+    resolv_conf_write(&text, &(struct network_start){.resolver = range_resolver(RANGE_DEFAULT)},
+                      input);
+    resolv_conf_write(&text, &(struct network_start){0}, input);
+    buf_deinit(&text);
+    struct bytes attributes = netlink_header(input, &address, sizeof(address));
+
+    (void)netlink_get_ipv4(netlink_get(attributes, 1), 2);
+    return 0;
+}

@@ -1,0 +1,1 @@
+unit_modules = ['network_range', 'published_text']
