@@ -37,11 +37,14 @@ static bool is_well(const struct catalog *c, const struct instance *i)
     return (!i->young && instance_serves(c, i)) || (i->succeeded && instance_done(i));
 }
 
-static bool tries(const struct service *s, const struct instance *i)
+/* A stack's service is not restarted by default, so one exit with an error is how its new version fails. */
+static bool tries(const struct catalog *c, const struct service *s, const struct instance *i)
 {
+    const struct service_spec *spec = i->done ? service_spec(c, s) : NULL;
+    bool over = i->done && !(spec && spec->stack.name.len && !i->succeeded);
     struct arena mem = {0};
     bool does =
-        ulid_equal(instance_spec(i), &s->row.spec) && !i->done && !instance_says(i, &mem)->waits_n;
+        ulid_equal(instance_spec(i), &s->row.spec) && !over && !instance_says(i, &mem)->waits_n;
 
     arena_deinit(&mem);
     return does;
@@ -109,7 +112,7 @@ void progress_look(const struct catalog *c, const struct service *s, struct prog
             continue;
         if (!ret->sick)
             ret->sick = i;
-        if (!ret->tries && tries(s, i))
+        if (!ret->tries && tries(c, s, i))
             ret->tries = i;
     }
     ret->lost = ret->wanted > placed ? ret->wanted - placed : 0;

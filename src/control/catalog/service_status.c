@@ -245,7 +245,9 @@ bool service_works(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = service_has_spec(s) ? service_spec(c, s) : NULL;
 
-    return spec && spec->on_exit != ON_EXIT_RESTART && spec->check.kind == CHECK_KIND_NONE;
+    /* In a stack, not to be restarted is the default, and says nothing about a service. */
+    return spec && !spec->stack.name.len && spec->on_exit != ON_EXIT_RESTART &&
+           spec->check.kind == CHECK_KIND_NONE;
 }
 
 bool service_can_be_lost(const struct catalog *c, const struct service *s)

@@ -88,11 +88,11 @@ static bool is_good(const struct service *s, const struct progress *p)
            p->changed + p->lost >= (before < p->wanted ? before : p->wanted);
 }
 
-/* There is no such program, or user: time does not mend that. */
+/* There is no such program or user, or it has exited and is not restarted: time does not fix that. */
 static bool is_impossible(const struct instance *i)
 {
     struct arena mem = {0};
-    bool ret = instance_says(i, &mem)->impossible;
+    bool ret = instance_says(i, &mem)->impossible || i->done;
 
     arena_deinit(&mem);
     return ret;

@@ -1,5 +1,5 @@
 unit_modules = [
-    'authority',
+    'authority', 'stack_rules',
     'bus_keys',
     'bus_rights',
 ]

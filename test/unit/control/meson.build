@@ -17,6 +17,7 @@ unit_modules = [
     'catalog/values',
     'commands/batches',
     'commands/command',
+    'commands/deploy',
     'commands/executor',
     'commands/moving',
     'commands/rename',
@@ -87,6 +88,7 @@ unit_modules = [
     'scaling/scale_policy',
     'scaling/scaling',
     'secrets/sealing',
+    'stacks/start_order',
 ]
 unit_wraps = {'removal': ['table_next']}
 unit_deps = [kith_sim_dep]

@@ -88,6 +88,7 @@ static void start(struct node *n, const struct effect_start *e)
     if (shell_find(n, &e->instance))
         world_say(n->world, "TWICE %s", ulid_text(&e->instance).s);
     text(p->service, sizeof(p->service), e->service);
+    p->service[strcspn(p->service + 1, "_") + 1] = '\0'; /* a stack's data name has a suffix */
     text(p->slot, sizeof(p->slot), e->slot);
     answer.event.started.instance = e->instance;
     if (world_traits(n->world, p->service) & TRAIT_BROKEN ||

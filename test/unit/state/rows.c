@@ -146,6 +146,9 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_SERVICE_ADDRESS:
         service_address_row_encode(out, &(struct service_address_row){.claimed_ms = n});
         break;
+    case TABLE_ID_STACK:
+        stack_row_encode(out, &(struct stack_row){.deployed_ms = n});
+        break;
     case TABLE_ID_TRIAL:
         trial_row_encode(out, &(struct trial_row){.about = n});
         break;
