@@ -55,7 +55,7 @@ meta: {about: %s}
 """ % tuple(map(json.dumps, (MARKUP + TURNED + LONG[:3000], MARKUP, TURNED, LONG[:4000])))
 
 PAGES = ("", "services", "services/api", "services/api/0", "services/odd", "hosts", "hosts/h1", "alerts", "changes", "graph", "keys",
-         "messages", "settings")
+         "messages", "settings", "stacks")
 CHIEF = ("", "services", "services/api")
 
 
@@ -402,6 +402,18 @@ def far_hosts_are_on_a_map(cluster, b):
     well(b)
 
 
+def services_are_grouped_by_stack(cluster, b):
+    """The page Stacks lists a stack's services by their short names, and links to them."""
+    peer = cluster.peers[0]
+    apply(peer, "service: My_Worker\nstack: blog\nrun: {exec: [sleep, '1000']}\nmin_up: 100ms")
+    b.open(ui(peer, "stacks"))
+    b.sees("1 of 1")
+    b.click("link", "My_Worker")
+    b.sees("blog-my-worker")
+    well(b)
+    peer.kith("down", "blog")
+
+
 def open_whole(cluster, b, page):
     b.open(ui(cluster.peers[0], page))
     eventually("page %r" % page, lambda: b.run("return document.querySelector('.page h1')") and "Loading…" not in b.text())
@@ -549,6 +561,7 @@ STORY = (
     it_speaks_to_a_screen_reader_and_stands_still, what_stays_in_sight_is_not_drawn_anew, alerts_are_looked_after_and_silenced,
     rules_are_changed_and_receivers_kept, an_operator_drains_a_host_by_keys_alone,
     a_specification_is_changed_with_the_difference_in_sight, an_instance_tells_how_its_checks_went, far_hosts_are_on_a_map,
+    services_are_grouped_by_stack,
     settings_follow_a_person, what_services_say_is_odd, every_page_fits_and_is_for_everybody, another_site_changes_and_reads_nothing,
     a_peer_that_is_away_and_comes_back, a_holder_is_shown_what_he_may_see_and_do)
 

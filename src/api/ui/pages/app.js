@@ -14,6 +14,7 @@ import {span} from "./words.js";
 const PLACES = [
     {path: "", name: "Overview", icon: "overview", key: "o"},
     {path: "services", name: "Services", icon: "services", key: "s"},
+    {path: "stacks", name: "Stacks", icon: "stacks", key: "p"},
     {path: "hosts", name: "Hosts", icon: "hosts", key: "h"},
     {path: "alerts", name: "Alerts", icon: "alerts", key: "a", needs: "cluster"},
     {path: "changes", name: "Changes", icon: "changes", key: "c", needs: "cluster"},
@@ -31,6 +32,7 @@ const PLACES = [
 const MORE = {
     service: () => import("./service.js"),
     instance: () => import("./instance.js"),
+    stacks: () => import("./stacks.js"),
     hosts: () => import("./hosts.js"),
     alerts: () => import("./alerts-page.js"),
     changes: () => import("./changes.js"),
