@@ -118,6 +118,7 @@ kith_files = files(
     'kith/deploy.c',
     'kith/deploy_wait.c',
     'kith/diff.c',
+    'kith/digests.c',
     'kith/one_off.c',
     'kith/short_names.c',
     'kith/stacks.c',

@@ -710,6 +710,19 @@ def a_batch_is_explained_and_undone(cluster):
     expect("collected", call(peer, "POST", "/registry/collect")[0], 202)
 
 
+def stacks_are_listed_and_removed(cluster):
+    """A service file creates a stack, which is listed, and removed in two steps."""
+    peer = cluster.peers[0]
+    service = {"service": "worker", "stack": "blog", "count": 0, "run": {"exec": ["true"]}}
+    expect("applied", call(peer, "PUT", "/services", service)[0], 202)
+    expect("all stacks", [s["name"] for s in get(peer, "/stacks")], ["blog"])
+    expect("its services", [s["service"] for s in get(peer, "/stacks/blog")["services"]], ["blog-worker"])
+    expect("its services are removed", call(peer, "DELETE", "/stacks/blog")[0], 202)
+    wait("them to go", lambda: not get(peer, "/stacks/blog")["services"], 30)
+    expect("it is removed", call(peer, "DELETE", "/stacks/blog?volumes=true")[0], 202)
+    expect("afterwards", call(peer, "GET", "/stacks/blog")[0], 404)
+
+
 def the_rest_of_the_document_was_asked(cluster):
     """Every operation that docs/openapi.yaml has was asked here."""
     if not jsonschema:
@@ -787,6 +800,7 @@ def main():
             flags_are_put_and_read,
             healing_is_switched_on_and_off, roles_and_tokens, the_audit_log_is_read_in_pages,
             a_batch_is_explained_and_undone,
+            stacks_are_listed_and_removed,
             the_mesh_is_told,
             the_rest_of_the_document_was_asked,
             hosts_leave_and_are_forgotten,

@@ -2,6 +2,7 @@
 #include "bus/rpc/function_book.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/batch.h"
+#include "cmd/kith/digests.h"
 #include "cmd/kith/files.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/wait.h"
@@ -191,8 +192,10 @@ int kith_apply(struct kith *k)
     struct arena mem = {0}; /* the file stays while answers come and go */
     int status = files_read(k, &file, &mem, ": nothing of it was applied");
 
-    if (status == KITH_DONE)
+    if (status == KITH_DONE) {
+        digests_pin(k, &file, &mem);
         status = apply(k, &file, deadline_us);
+    }
     arena_deinit(&mem);
     return status;
 }

@@ -1,6 +1,7 @@
 /* What a service file would change, and the file that a service could have been made from. */
 #include "base/mem.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/digests.h"
 #include "cmd/kith/files.h"
 #include "cmd/kith/object.h"
 #include "spec/service_write.h"
@@ -130,6 +131,9 @@ int kith_diff(struct kith *k)
     struct arena mem = {0};
     json_t *list = json_array();
     int status = files_read(k, &file, &mem, "");
+
+    if (status == KITH_DONE)
+        digests_pin(k, &file, &mem);
 
     for (uint32_t i = 0; status == KITH_DONE && i < file.count; i++) {
         struct bytes name = file.specs[i].name;

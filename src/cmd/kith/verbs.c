@@ -32,10 +32,10 @@ static const struct verb verbs[] = {
      "What has no counterpart is left out: that is said on standard error, and in the file. Variables are those of the environment\n"
      "and of .env beside the file. Services get the host's network and keep their names; `kith deploy` runs the file as it is.\n",
      kith_import_compose},
-    {"diff", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, 0, "what `kith apply` would change",
+    {"diff", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, F(PULL), "what `kith apply` would change",
      "Each service as it is and as it would be, with - before what goes and + before what comes. Changes nothing.\n",
      kith_diff},
-    {"apply", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, F(WAIT) | F(ACK) | TERMS,
+    {"apply", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, F(PULL) | F(WAIT) | F(ACK) | TERMS,
      "create or change the services of files: all of them or none",
      "Of a folder all *.yaml and *.yml are meant, in order of name.\n"
      "What is acknowledged is on this peer's disk, with --ack on that of others, too. With --wait it ends when every\n"
