@@ -127,7 +127,8 @@ class NetworkedCluster(Cluster):
         """An image of busybox whose httpd answers GET /cgi-bin/who on port 80 with `$WHO HOSTNAME CLIENT-ADDRESS`."""
         if not os.path.exists(os.path.join(self.layout, "index.json")):
             files: dict[str, str | bytes | None] = {"srv": None, "srv/cgi-bin": None, "srv/cgi-bin/who": WHO, "srv/ok": "ok", "tmp": None}
-            config = {"Entrypoint": ["httpd", "-f", "-h", "/srv"], "Cmd": ["-p", "0.0.0.0:80"], "Env": ["PATH=/bin"], "StopSignal": "SIGKILL"}
+            config = {"Entrypoint": ["httpd", "-f", "-h", "/srv"], "Cmd": ["-p", "0.0.0.0:80"],
+                      "Env": ["PATH=/bin"], "StopSignal": "SIGKILL"}
             images.write_image(self.layout, "probe", [images.layer(files)], config)
         return "oci:%s:probe" % self.layout
 

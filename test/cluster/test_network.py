@@ -164,7 +164,8 @@ def names_and_addresses(cluster):
     db = resolve(cluster, "web", "db")
     expect("the caller across hosts", reaches(cluster, web, db, "shop-db"), address(cluster, "web"))
     reaches(cluster, blog, resolve(cluster, "blog", "db"), "blog-db")
-    expect("the caller on one host", reaches(cluster, at(cluster, "proxy"), resolve(cluster, "proxy", "web"), "web"), address(cluster, "proxy"))
+    expect("the caller on one host", reaches(cluster, at(cluster, "proxy"), resolve(cluster, "proxy", "web"), "web"),
+           address(cluster, "proxy"))
     expect("other names", [query(web, name)[1] for name in ("shop-db", "store", "db.stack.kith")], [[db]] * 3)
     expect("its own name", query(web, "web")[1], [address(cluster, "web")])
     expect("tasks", query(web, "tasks.shop-db")[1], [address(cluster, "shop-db")])
@@ -264,8 +265,9 @@ def mesh_and_ingress(cluster):
         raise Skipped("no haproxy here")
     caller = ('service: %s\nrun: {image: "%s", exec: [sleep, "1000"]}\nstop: {grace: 100ms}\nwants: [api]\nenv: {API: "${mesh.api}"}\n'
               "place: {require: {at: h1}}\nnetwork: {networks: [%s]}\n---\n")
-    cluster.apply(service(cluster, "api", "h2", "{networks: [shop]}", "ports: {http: 80}\ncheck: {http: /ok}\nmesh: http\ningress: {host: %s}\n"
-                          % cluster.address(3)) + caller % ("inner", cluster.probe_image(), "shop") + caller % ("outer", cluster.probe_image(), "blog"))
+    keys = "ports: {http: 80}\ncheck: {http: /ok}\nmesh: http\ningress: {host: %s}\n" % cluster.address(3)
+    cluster.apply(service(cluster, "api", "h2", "{networks: [shop]}", keys)
+                  + caller % ("inner", cluster.probe_image(), "shop") + caller % ("outer", cluster.probe_image(), "blog"))
     cluster.wait_healthy(180)
     gateway = address(cluster, "web").rsplit(".", 1)[0] + ".1"
     api = resolve(cluster, "web", "api")

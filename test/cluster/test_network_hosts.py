@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Private networks on hosts that lack something, limited tokens, `kith forward`, and containers on the host's network."""
+import contextlib
 import os
 import shutil
 import signal
@@ -7,6 +8,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+import images  # noqa: E402
 from cluster import Failed, Skipped, expect, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
 
@@ -97,7 +99,8 @@ def colliding_range():
         for prefix in ("10.200.", "10.201."):
             peer.kill()
             peer.start("--network-range", prefix + "0.0/20")
-            wait("an address in " + prefix, lambda prefix=prefix: [i for i in cluster.instances("web") if i["addr"].startswith(prefix)], 120)
+            wait("an address in " + prefix,
+                 lambda prefix=prefix: [i for i in cluster.instances("web") if i["addr"].startswith(prefix)], 120)
             serves(cluster, peer)
         expect("rules of the earlier range", "10.200." in run_in(cluster.host(peer), "ip", "rule"), False)
 
@@ -158,7 +161,8 @@ def forward_and_limited_tokens():
     with NetworkedCluster(2) as cluster:
         first = cluster.peers[0]
         cluster.start().wait_alive(60)
-        cluster.apply((WEB % cluster.probe_image()).replace('{publish: ["8080:80"]}', "private") + "count: 2\ncheck: {exec: [wget, -qO-, 'http://localhost/ok']}\n")
+        cluster.apply((WEB % cluster.probe_image()).replace('{publish: ["8080:80"]}', "private")
+                      + "count: 2\ncheck: {exec: [wget, -qO-, 'http://localhost/ok']}\n")
         cluster.wait_healthy(120)
         for slot in (0, 1):
             with inside(cluster.outside):
@@ -170,6 +174,12 @@ def forward_and_limited_tokens():
                     finally:
                         forward.terminate()
         limited(cluster)
+
+
+def reaches(cluster, service, other):
+    url = "http://%s/ok" % cluster.instances(other)[0]["addr"]
+    fetch = ["/bin/busybox", "timeout", "3", "/bin/busybox", "wget", "-qO-", url]
+    return cluster.peers[0].kith("exec", service, "--", *fetch, check=False).stdout == "ok"
 
 
 def limited(cluster):
@@ -186,24 +196,80 @@ def limited(cluster):
         return subprocess.run([cluster.program("kith"), "-a", first.socket, "apply", path], env={**os.environ, "KITH_TOKEN": token},
                               capture_output=True, text=True, check=False)
 
-    def reaches(service):
-        return first.kith("exec", service, "--", "/bin/busybox", "timeout", "3", "/bin/busybox", "wget", "-qO-", target, check=False).stdout == "ok"
-
     plain = "service: %s\nrun: {exec: [/bin/sleep, '1000']}\n"
     cluster.apply(plain % "trusted")
     expect("the limited token's plain service", apply(plain % "team-plain").stderr, "")
     fetch = "service: team-job\non_exit: never\nrun: {exec: [/bin/busybox, timeout, '2', /bin/busybox, wget, -qO-, '%s']}\n" % target
     expect("and another", apply(fetch).stderr, "")
     cluster.wait_healthy(60, services=["trusted", "team-plain"])
-    wait("an admin's process to reach it", lambda: reaches("trusted"), 60)
-    expect("`kith exec` in the limited token's service reaches it", reaches("team-plain"), False)
-    wait("the limited token's program to time out", lambda: [i for i in first.ask("instances", "team-job") if i["state"] in ("failed", "stopped")], 60)
+    wait("an admin's process to reach it", lambda: reaches(cluster, "trusted", "web"), 60)
+    expect("`kith exec` in the limited token's service reaches it", reaches(cluster, "team-plain", "web"), False)
+    wait("the limited token's program to time out",
+         lambda: [i for i in first.ask("instances", "team-job") if i["state"] in ("failed", "stopped")], 60)
     expect("what it got", "ok" in first.kith("logs", "team-job").split(), False)
     container = "service: team-box\nrun: {image: busybox}\nnetwork: %s\n"
     for network in ("private", "{networks: {default: {external: true}}}", "{service: web}\nplace: {with: [web]}"):
         expect("the refusal of " + network, "run on service:web" in apply(container % network).stderr, True)
     expect("a network without an owner", "run on node:*" in apply(container % "{networks: {edge: {external: true}}}").stderr, True)
     expect("a network of its own", apply(container % "{networks: [team]}\ncount: 0").stderr, "")
+
+
+def limited_to_a_stack():
+    """Programs and containers on the host's network reach their own stack, and no other, if their token has only that stack."""
+    with NetworkedCluster(1) as cluster:
+        peer, path = cluster.peers[0], os.path.join(cluster.folder, "file.yaml")
+        cluster.start().wait_alive(60)
+        web = 'service: web\nstack: %s\nrun: {image: "%s"}\nstop: {grace: 100ms}\nnetwork: private\n---\n'
+        cluster.apply(web % ("shop", cluster.probe_image()) + web % ("bank", cluster.probe_image()))
+        with inside(cluster.host(peer)):
+            registry = images.Registry(cluster.folder, "127.0.0.1:5000")
+            registry.push(cluster.layout, cluster.probe_image().rsplit(":", 1)[1], "probe:1")
+        with open(path, "w", encoding="utf-8") as f:
+            f.write("role: shop\nrules: [{may: run, on: 'stack:shop'}]\n")
+        peer.kith("role", "apply", path)
+        token = peer.kith("token", "create", "shop", "--role", "shop").strip()
+        with open(path, "w", encoding="utf-8") as f:
+            f.write("service: plain\nstack: shop\nrun: {exec: [/bin/sleep, '1000']}\n---\n"
+                    "service: box\nstack: shop\nrun: {image: '127.0.0.1:5000/probe:1', exec: [sleep, '1000']}\n")
+        done = subprocess.run([cluster.program("kith"), "-a", peer.socket, "apply", path], env={**os.environ, "KITH_TOKEN": token},
+                              capture_output=True, text=True, check=False)
+        expect("the error of the apply", done.stderr, "")
+        cluster.wait_healthy(120, services=["shop-web", "bank-web", "shop-plain", "shop-box"])
+        registry.stop()
+        for service in ("shop-plain", "shop-box"):
+            wait(service + " to reach its stack", lambda service=service: reaches(cluster, service, "shop-web"), 60)
+            expect(service + " reaches another stack", reaches(cluster, service, "bank-web"), False)
+
+
+def upgrade_from_436b2a3():
+    """Private services wait for the last host's upgrade, and containers of 436b2a3 keep their processes and the host's network."""
+    release = os.environ.get("KITH_436B2A3")
+    if not release:
+        raise Skipped("$KITH_436B2A3 is not set")
+    with NetworkedCluster(2) as cluster:
+        current, cluster.build = cluster.build, release
+        cluster.start().wait_alive(60)
+        cluster.apply('service: old\nrun: {image: "%s"}\ncount: 2\nenv: {WHO: old}\nports: {http: {port: 8000, inside: 80}}\n'
+                      % cluster.probe_image())
+        cluster.wait_healthy(120)
+        before = sorted(i["pid"] for i in cluster.instances("old"))
+        cluster.build = current
+        for peer in cluster.peers:
+            if peer.number == 2:
+                with contextlib.suppress(Failed):
+                    cluster.apply(WEB % cluster.probe_image())
+                expect("the services of a mixed cluster", [s["name"] for s in cluster.peers[0].ask("services")], ["old"])
+            peer.signal(signal.SIGTERM)
+            peer.wait_end(60)
+            expect("a request while kithd is down", cluster.get(cluster.outside, peer.addr, 8000, "/ok"), "ok")
+            peer.start()
+            cluster.wait_alive(60)
+            expect("its tables", run_in(cluster.host(peer), "nft", "list", "tables"), "")
+        wait("a private service to be accepted", lambda: cluster.apply(WEB % cluster.probe_image()) or True, 60)
+        for peer in cluster.peers:
+            serves(cluster, peer)
+            expect("the old container", cluster.get(cluster.outside, peer.addr, 8000, "/ok"), "ok")
+        expect("their processes", sorted(i["pid"] for i in cluster.instances("old")), before)
 
 
 PROBE = r'''
@@ -229,7 +295,8 @@ def mapped_ports():
     """On the host's network a container sees its `inside` port everywhere, and any of its users may bind low ports."""
     with NetworkedCluster(1) as cluster:
         cluster.start().wait_alive(60)
-        volumes = ", ".join("{host: %s, at: %s, read_only: true}" % (os.path.realpath(d), d) for d in ("/usr", "/lib", "/lib64") if os.path.exists(d))
+        volumes = ", ".join("{host: %s, at: %s, read_only: true}" % (os.path.realpath(d), d)
+                            for d in ("/usr", "/lib", "/lib64") if os.path.exists(d))
         cluster.apply('service: mapped\nrun: {image: "%s", exec: [sleep, "1000"]}\nports: {http: {inside: 80}}\nvolumes: [%s]\n'
                       % (cluster.probe_image(), volumes))
         cluster.wait_healthy(120)
@@ -245,7 +312,8 @@ def resolvers_of_the_host():
             f.write("nameserver 127.0.0.9\nsearch corp.test\n")
         peer.prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', conf]
         cluster.start().wait_alive(60)
-        cluster.apply(WEB % cluster.probe_image() + '---\nservice: plain\nrun: {image: "%s", exec: [sleep, "1000"]}\n' % cluster.probe_image())
+        cluster.apply(WEB % cluster.probe_image()
+                      + '---\nservice: plain\nrun: {image: "%s", exec: [sleep, "1000"]}\n' % cluster.probe_image())
         cluster.wait_healthy(120)
         expect("a private container's file", cluster.execute("web", "cat", "/etc/resolv.conf"),
                "nameserver 10.75.0.53\nsearch stack.kith corp.test\noptions timeout:2 attempts:3\n")
@@ -275,5 +343,5 @@ def a_host_leaves():
 
 
 STEPS = [no_nftables, no_wireguard, no_root, colliding_range, range_used_up, programs_have_the_port, forward_and_limited_tokens,
-         mapped_ports, resolvers_of_the_host, a_host_leaves]
+         limited_to_a_stack, upgrade_from_436b2a3, mapped_ports, resolvers_of_the_host, a_host_leaves]
 finish(lambda: story(*[s for s in STEPS if not sys.argv[1:] or s.__name__ in sys.argv[1:]]))

@@ -191,7 +191,7 @@ static unsigned find_spots(struct spot *spots, unsigned max)
         for (const struct process *p = story.w->nodes[host].processes; p; p = p->next) {
             unsigned kind = 0;
 
-            while (strcmp(p->service + strlen("s0-"), kinds[kind]) != 0)
+            while (p->service[strlen("s0-")] != kinds[kind][0])
                 kind++;
             assert_true(n < max);
             if (p->running)
@@ -299,7 +299,10 @@ static bool is_backend(struct spot from, uint32_t service, struct spot to)
 
 static void check_pair(struct spot a, struct spot b, uint32_t *addresses)
 {
-    uint32_t address = resolve(a, b.process->service);
+    char name[24];
+
+    snprintf(name, sizeof(name), "s%u-%s", b.service / KINDS, kinds[b.service % KINDS]);
+    uint32_t address = resolve(a, name);
 
     require(a.process == b.process || a.process->address != b.process->address,
             "two containers have one address");
