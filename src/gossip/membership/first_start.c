@@ -1,6 +1,7 @@
 #include "gossip/membership/first_start.h"
 
 #include "base/plant.h"
+#include "state/hash.h"
 
 #include <string.h>
 
@@ -24,7 +25,7 @@ void first_start_begin(struct core *core, struct turn *t, bool founder)
 
     core->first_start.stage = FIRST_START_WAITS;
     core->first_start.founder = founder;
-    core->store = rng_u64(t->rng) | 1;
+    core->store = hash64(ulid_bytes(&core->boot)) | 1;
     state_put_local(t->state, bytes_str(FIRST_START_LOCAL), bytes_of(&byte, 1));
     state_put_local(t->state, bytes_str(FIRST_START_STORE),
                     bytes_of(&core->store, sizeof(core->store)));

@@ -105,18 +105,20 @@ bool rejoin_verdict(struct core *core, struct turn *t, const struct row *row)
     return anew;
 }
 
-void rejoin_tell(const struct core *core, struct turn *t, const struct member *m)
+void rejoin_tell(struct turn *t, const struct member *m, uint64_t route)
 {
     const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
-    struct bytes uri = member_uri(m, ADDR_ROLE_BULK);
+    struct bytes uri = m->row ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
     struct buf payload = {0};
 
-    (void)core;
-    if (!verdict || uri.len == 0)
+    if (!verdict || (uri.len == 0 && route == 0))
         return;
     rows_encode(&payload, &(struct rows){.records = &verdict->record, .records_n = 1});
     uint64_t before = effects_wait(t->out, state_row_token(t->state, verdict));
-    post_send(t->post, t->out, uri, WIRE_ROWS, buf_bytes(&payload), /* correlation= */ 0);
+    if (uri.len > 0)
+        post_send(t->post, t->out, uri, WIRE_ROWS, buf_bytes(&payload), /* correlation= */ 0);
+    else /* news has the same fields */
+        post_reply(t->post, t->out, route, WIRE_NEWS, buf_bytes(&payload), /* correlation= */ 0);
     effects_wait(t->out, before);
     buf_deinit(&payload);
 }

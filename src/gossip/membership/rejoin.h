@@ -18,7 +18,7 @@ void rejoin_start(struct core *core, struct turn *t, const struct event_start *s
 /* A row changed: true when it is a verdict by which this peer has to begin again; then it has exported what it wrote,
  * and core->anew is the verdict's stamp. */
 bool rejoin_verdict(struct core *core, struct turn *t, const struct row *row);
-/* Sends one that is forgotten the verdict. */
-void rejoin_tell(const struct core *core, struct turn *t, const struct member *m);
+/* Sends a forgotten member the verdict; by the route of its probe if its address was dropped with its rows. */
+void rejoin_tell(struct turn *t, const struct member *m, uint64_t route);
 
 #endif

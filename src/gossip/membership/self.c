@@ -111,6 +111,11 @@ static void announce_anew(struct self *s, struct turn *t)
 
 void self_enter(struct self *s, struct turn *t)
 {
+    const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&s->core->self));
+
+    /* A daemon that was shutting down stored the verdict without obeying it. */
+    if (verdict && rejoin_verdict(s->core, t, verdict))
+        s->core->begins_anew = true;
     s->row.left = false;
     s->row.store = s->core->store;
     write_row(s, t);
@@ -281,14 +286,15 @@ static void answer(struct self *s, struct turn *t, const struct incoming *in, co
 
 /* One that is considered dead asks as if it were not: it is told, and has to rise above that, or it stays
  * dead by a misunderstanding. */
-static void accuse(struct self *s, struct turn *t, const struct ulid *id)
+static void accuse(struct self *s, struct turn *t, const struct incoming *in)
 {
+    const struct ulid *id = &in->who.id;
     const struct member *m = members_get(s->core->members, id);
-    if (!m || !m->row || m->state != MEMBER_STATE_DEAD ||
+    if (!m || (!m->row && !m->forgotten) || m->state != MEMBER_STATE_DEAD ||
         !token_bucket_take(&s->accusing, accuse_rate, t->now_us, 1, /* reserve_permille= */ 0))
         return;
     if (m->forgotten) {
-        rejoin_tell(s->core, t, m);
+        rejoin_tell(t, m, in->route);
         return;
     }
     const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(id));
@@ -315,7 +321,7 @@ static void probed(struct self *s, struct turn *t, const struct incoming *in)
     }
     s->core->counts.probes_received++;
     if (!p.dead)
-        accuse(s, t, &in->who.id);
+        accuse(s, t, in);
     bool here = ulid_equal(&p.about, &s->core->self);
     uint64_t own = state_incarnation(t->state);
     if (here && !s->core->leaving) {
