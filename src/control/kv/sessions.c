@@ -126,6 +126,41 @@ static bool is_own(const struct context *c, struct bytes key)
     return memcmp(key.data, c->self.b, sizeof(c->self.b)) == 0;
 }
 
+/* A session must not return to life when the host that ended it is forgotten, which drops that host's rows. So every
+ * host that sees the ending row go before the others writes one of its own. */
+static void keep_ended(struct key_store *store, struct context *c, struct turn *t,
+                       const struct session_place *was)
+{
+    struct arena mem = {0};
+    struct session_row row;
+    struct ulid node;
+
+    if (session_places_find(&store->sessions.places, &was->id, &c->self).counts &&
+        sessions_read(store, c, t, &was->id, &node, &row, &mem) && !row.ended &&
+        row.moves <= was->moves) {
+        row.moves = was->moves + 1;
+        row.ended = true;
+        row.expired = was->expired;
+        (void)sessions_write(store, c, t, &was->id, &row);
+    }
+    arena_deinit(&mem);
+}
+
+static void index_row(struct key_store *store, struct context *c, struct turn *t,
+                      const struct row *row)
+{
+    struct ulid id;
+
+    memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
+    const struct session_place *counts =
+        session_places_find(&store->sessions.places, &id, &c->self).counts;
+    struct session_place was = counts ? *counts : (struct session_place){0};
+
+    session_places_row(&store->sessions.places, row);
+    if (was.ended && !state_held(t->state, TABLE_ID_SESSION, row->key)) /* dropped, not deleted */
+        keep_ended(store, c, t, &was);
+}
+
 void sessions_row(struct key_store *store, struct context *c, struct turn *t, const struct row *row)
 {
     struct arena mem = {0};
@@ -134,7 +169,7 @@ void sessions_row(struct key_store *store, struct context *c, struct turn *t, co
     struct ulid id;
 
     keyfeed_touch(&store->keyfeed, TABLE_ID_SESSION, row->key);
-    session_places_row(&store->sessions.places, row);
+    index_row(store, c, t, row);
     store->sessions.look = store->keys.look = c->dirty = true;
     if (!is_own(c, row->key))
         return;

@@ -534,6 +534,31 @@ static void a_delete_wins_over_an_earlier_write_that_it_did_not_see(void **state
     world_free(w);
 }
 
+static void a_session_stays_ended_when_the_host_that_ended_it_is_forgotten(void **state)
+{
+    (void)state;
+    struct world *w = world_new(5);
+    struct ulid a = open_session(w, 0, &(struct session_row){.ttl_ms = 2000, .unwatched = true});
+    unsigned ender = 0;
+
+    assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
+    world_pass(w, 100 * KITH_MS);
+    world_kill(w, 0);
+    world_until(w, is_free(w, 1) && is_free(w, 2), 5 * KITH_SEC);
+    for (unsigned k = 1; k < 5; k++) {
+        if (state_first(w->nodes[k].state, TABLE_ID_SESSION, ulid_bytes(&w->nodes[k].id)))
+            ender = k;
+    }
+    assert_int_not_equal(ender, 0);
+    world_kill(w, ender);
+    world_forget(w, ender, ender % 4 + 1);
+    world_pass(w, 100 * KITH_MS);
+    world_restart(w, 0);
+    world_pass(w, 100 * KITH_MS);
+    assert_false(renew(w, 0, &a));
+    world_free(w);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -556,6 +581,7 @@ int main(void)
         cmocka_unit_test(a_renewal_needs_the_voters),
         cmocka_unit_test(a_lock_outlasts_a_mistaken_expiry),
         cmocka_unit_test(a_delete_wins_over_an_earlier_write_that_it_did_not_see),
+        cmocka_unit_test(a_session_stays_ended_when_the_host_that_ended_it_is_forgotten),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
