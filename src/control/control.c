@@ -119,6 +119,8 @@ static void take(struct control *c, struct turn *t, const struct row *row)
     if (row->table == TABLE_ID_VOTERS)
         acceptor_row(&c->store, t);
     context_row(&c->context, t, row);
+    if (row->table == TABLE_ID_INSTANCE)
+        adopt_disown(&c->locals, &c->context, t, row);
 }
 
 static void load_rows(struct control *c, struct turn *t)

@@ -360,7 +360,7 @@ static void take_instance(struct catalog *c, const struct row *row, kith_time no
         return;
     old = catalog_instance(c, &node, &id);
     c->taken_before = old ? (int)old->state : CATALOG_UNKNOWN;
-    if (old && old->content->digest.hash == row->hash)
+    if (old && !(row->flags & ROW_TOMBSTONE) && old->content->digest.hash == row->hash)
         return;
     if (!(row->flags & ROW_TOMBSTONE))
         i = instance_new(row, &service);

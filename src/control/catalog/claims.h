@@ -5,14 +5,23 @@
  * it, and more than half of the members decide what the row says (kv/claiming.h). So two coordinators, or the two
  * sides of a cut, never start one run twice.
  *
+ * A grant is for one attempt. When a host takes a run up, it draws a random series of attempts, and after each refusal it
+ * continues with the next. So an old refusal cannot pass for a new one, and a host that has lost its record of a run
+ * recognizes the grant as not its own.
+ *
  * A row has the last CLAIMS_MAX runs. What is for a time before those, or as old as one that fell out, is granted to
  * nobody. A clock that was ahead may have granted runs of times to come: they count when these have come.
  */
 #include "base/arena.h"
+#include "base/rng.h"
 #include "state/state.h"
 #include "wire/gen/service.h"
 
-#define CLAIMS_MAX JOB_ROW_RUNS_MAX_ITEMS
+#define CLAIMS_MAX     JOB_ROW_RUNS_MAX_ITEMS
+#define CLAIMS_COUNTER UINT64_C(0xffffff) /* the bits of an attempt that count within its series */
+
+uint64_t claims_new_series(struct rng *rng); /* its first attempt; never 0 */
+bool claims_same_series(uint64_t a, uint64_t b);
 
 /* The id of the run of a job that is for this time. */
 struct ulid claims_run_id(const struct ulid *service, int64_t run_ms);

@@ -114,6 +114,18 @@ static void drop_stranger(struct turn *t, const struct found_instance *found)
         lifecycle_clean(t, &found->instance);
 }
 
+void adopt_disown(const struct locals *locals, struct context *c, struct turn *t,
+                  const struct row *row)
+{
+    const struct instance *i =
+        (row->flags & ROW_TOMBSTONE) || !bytes_starts(row->key, ulid_bytes(&c->self))
+            ? NULL
+            : catalog_instance_of(&c->catalog, row);
+
+    if (i && !i->done && !local_find(locals, instance_id(i)))
+        (void)context_delete(c, t, TABLE_ID_INSTANCE, row->key, /* major= */ 0);
+}
+
 void adopt(struct locals *locals, struct context *c, struct turn *t,
            const struct event_start *start)
 {

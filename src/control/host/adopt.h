@@ -16,5 +16,9 @@ struct locals;
 
 void adopt(struct locals *locals, struct context *c, struct turn *t,
            const struct event_start *start);
+/* A row of table instance has changed. If it is this host's and of no instance here, it is deleted: the host dropped
+ * it when it was forgotten, and others have sent it back. */
+void adopt_disown(const struct locals *locals, struct context *c, struct turn *t,
+                  const struct row *row);
 
 #endif

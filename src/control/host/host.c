@@ -1,6 +1,7 @@
 #include "control/host/host.h"
 
 #include "base/plant.h"
+#include "control/catalog/claims.h"
 #include "control/host/admission.h"
 #include "control/host/attaching.h"
 #include "control/host/disk_limit.h"
@@ -129,8 +130,10 @@ static void take_up(struct locals *locals, struct context *c, struct turn *t,
             local_write(c, t, i);
         }
         if (i->run_ms && !i->started_ms && i->state == INSTANCE_STATE_REFUSED &&
-            p->epoch != i->epoch)
+            p->epoch != i->epoch) {
             i->state = INSTANCE_STATE_STOPPED; /* placed here again: it is looked at once more */
+            i->run_attempt += i->run_attempt != 0;
+        }
         i->epoch = p->epoch;
         return;
     }
@@ -141,6 +144,7 @@ static void take_up(struct locals *locals, struct context *c, struct turn *t,
     i->slot = p->slot;
     i->epoch = p->epoch;
     i->run_ms = p->row.run_ms;
+    i->run_attempt = i->run_ms ? claims_new_series(t->rng) : 0;
     (void)local_take_spec(c, t, i);
     if (c->leaving)
         local_say(i, "this host leaves");
@@ -443,6 +447,7 @@ static bool settle_one(struct place *place, struct locals *locals, struct contex
     kith_time at_us = KITH_NEVER;
     enum fate is = look_at(place, locals, c, t, i, &at_us);
 
+    run_here_review(locals, c, t, i);
     if (retire(locals, c, t, i, &at_us))
         return false;
     folders_time(locals, c, t, i, &at_us);

@@ -122,6 +122,7 @@ void local_load(struct local *i, const struct instance *row, const struct state 
     i->exit_status = r->exit_status;
     i->done = r->done;
     i->run_ms = r->run_ms;
+    i->run_attempt = r->attempt;
     i->ended_ms = r->ended_ms;
     i->restarts = r->restarts;
     i->ends = r->ends;
@@ -215,6 +216,7 @@ static void encode(struct buf *out, const struct context *c, const struct local 
         .impossible = i->impossible,
         .done = i->done,
         .run_ms = i->run_ms,
+        .attempt = i->run_attempt,
         .ended_ms = i->ended_ms,
         .devices = i->devices,
         .data = i->data,

@@ -96,10 +96,13 @@ struct local {
     struct slot slot;
     int64_t run_ms;         /* a job: the time that this run is for; 0: it is none */
     struct ulid run_former; /* who was granted it, and did not start it */
-    bool run_looked;        /* who was granted it has been looked at, */
-    bool run_retried;       /* and a host had failed to start it before */
-    kith_time claim_us;     /* when it is asked for again */
-    int64_t ended_ms;       /* done: since then */
+    uint64_t run_former_attempt;
+    uint64_t run_attempt; /* catalog/claims.h; 0: it was taken up by an older version */
+    bool run_looked;      /* who was granted it has been looked at, */
+    bool run_retried;     /* and a host had failed to start it before */
+    bool run_superseded;  /* it was granted and will not start, which has been reported */
+    kith_time claim_us;   /* when it is asked for again */
+    int64_t ended_ms;     /* done: since then */
     uint64_t epoch;
     enum instance_state state;
     enum phase phase;

@@ -4,44 +4,61 @@
 #include "control/host/lifecycle.h"
 #include "control/host/local.h"
 #include "control/placement/runs.h"
+#include "state/journal.h"
 
-/* Who was granted it; zero: nobody. */
-static struct ulid holder_of(const struct turn *t, const struct local *i)
+/* Zeroed: it was granted to no host. */
+static struct job_run grant_of(const struct turn *t, const struct local *i)
 {
     struct arena mem = {0};
     struct job_row row = claims_read(t->state, &i->service, &mem);
     const struct job_run *run = claims_find(&row, &i->id);
-    struct ulid node = run ? run->node : (struct ulid){0};
+    struct job_run ret = run ? *run : (struct job_run){0};
 
     arena_deinit(&mem);
-    return node;
+    return ret;
 }
 
-/* It was granted the run, and says that it will not start it. */
-static bool has_refused(const struct context *c, const struct ulid *node, const struct ulid *run)
+/* Its host reports that it will not start the attempt that was granted. */
+static bool is_refused(const struct context *c, const struct job_run *grant)
 {
-    const struct instance *i = catalog_instance(&c->catalog, node, run);
+    const struct instance *i = catalog_instance(&c->catalog, &grant->node, &grant->id);
     struct arena mem = {0};
-    bool has = i && i->state == INSTANCE_STATE_REFUSED && !instance_says(i, &mem)->started_ms;
+    const struct instance_row *row =
+        i && i->state == INSTANCE_STATE_REFUSED ? instance_says(i, &mem) : NULL;
+    bool refused = row && !row->started_ms &&
+                   (!grant->attempt || (claims_same_series(row->attempt, grant->attempt) &&
+                                        row->attempt >= grant->attempt));
 
     arena_deinit(&mem);
-    return has;
+    return refused;
+}
+
+static bool is_here(const struct context *c, const struct job_run *grant)
+{
+    return ulid_equal(&grant->node, &c->self);
 }
 
 /* Another host has it, and may start it. */
-static bool is_taken(const struct context *c, const struct ulid *holder, const struct local *i)
+static bool is_taken(const struct context *c, const struct job_run *grant)
 {
-    return !ulid_is_zero(holder) && !ulid_equal(holder, &c->self) &&
-           !has_refused(c, holder, &i->id);
+    return !ulid_is_zero(&grant->node) && !is_here(c, grant) && !is_refused(c, grant);
+}
+
+/* This host was granted it before it lost or dropped its record of the run. It may have started it then. */
+static bool is_forgotten(const struct context *c, const struct job_run *grant,
+                         const struct local *i)
+{
+    return is_here(c, grant) && grant->attempt &&
+           !claims_same_series(grant->attempt, i->run_attempt);
 }
 
 bool run_here_has_chance(const struct context *c, const struct turn *t, const struct local *i)
 {
-    if (i->state != INSTANCE_STATE_STOPPED || i->started_ms || !local_named(c, i))
+    if (i->state != INSTANCE_STATE_STOPPED || i->started_ms || i->done || !local_named(c, i))
         return false;
-    struct ulid holder = holder_of(t, i);
+    struct job_run grant = grant_of(t, i);
 
-    return !is_taken(c, &holder, i);
+    return !is_taken(c, &grant);
 }
 
 /* Who is missing is of interest only when they are too few: else it takes some milliseconds. */
@@ -57,34 +74,77 @@ static void say_wait(const struct context *c, struct local *i)
 
 bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
-    struct ulid holder = holder_of(t, i);
+    struct job_run grant = grant_of(t, i);
 
     if (!i->run_looked)
-        i->run_retried = !ulid_is_zero(&holder);
+        i->run_retried = !ulid_is_zero(&grant.node);
     i->run_looked = true;
-    if (ulid_equal(&holder, &c->self))
+    if (is_here(c, &grant) && (!grant.attempt || grant.attempt == i->run_attempt))
         return true;
-    if (is_taken(c, &holder, i)) {
+    if (is_forgotten(c, &grant, i))
+        return false; /* run_here_review() ends it */
+    if (is_taken(c, &grant)) {
         local_say(i, "another host runs it");
         lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
         return false;
     }
-    i->run_former = holder;
+    i->run_former = grant.node;
+    i->run_former_attempt = grant.attempt;
     locals->claims = i->claims = true;
     say_wait(c, i);
     local_write(c, t, i);
     return false;
 }
 
+static bool is_unstarted(const struct local *i)
+{
+    return i->run_ms && i->state == INSTANCE_STATE_STOPPED && !i->started_ms && !i->done;
+}
+
+static void report_superseded(const struct context *c, struct turn *t, struct local *i)
+{
+    if (!is_unstarted(i) || i->run_superseded || local_named(c, i) || !i->spec)
+        return;
+    struct arena mem = {0};
+    struct job_row row = claims_read(t->state, &i->service, &mem);
+    const struct job_run *run = claims_find(&row, &i->id);
+
+    i->run_superseded = run && ulid_equal(&run->node, &c->self) && run != &row.runs[row.runs_n - 1];
+    if (i->run_superseded)
+        journal_add(t->journal, t->wall_us / KITH_MS, "job-missed", i->spec->name,
+                    "run %s was not started: another run of the job took its place",
+                    ulid_text(&i->id).s);
+    arena_deinit(&mem);
+}
+
+void run_here_review(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+{
+    if (!i->run_ms || i->phase != PHASE_IDLE || i->started_ms || i->done)
+        return;
+    struct job_run grant = grant_of(t, i);
+
+    if (!is_forgotten(c, &grant, i)) {
+        report_superseded(c, t, i);
+        return;
+    }
+    if (i->spec)
+        journal_add(t->journal, t->wall_us / KITH_MS, "job-lost", i->spec->name,
+                    "this host has no record of how run %s ended: it is not repeated",
+                    ulid_text(&i->id).s);
+    local_say(i, "it may have run here before, and is not repeated");
+    i->exit_status = INT64_MIN;
+    i->done = true;
+    i->ended_ms = t->wall_us / KITH_MS;
+    lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
+}
+
 bool run_here_is_witness(const struct context *c, const struct turn *t, const struct local *i)
 {
-    bool unstarted = i->state == INSTANCE_STATE_STOPPED && !i->started_ms && !i->done;
-
-    if (!i->run_ms || (i->state != INSTANCE_STATE_REFUSED && !unstarted))
+    if (!i->run_ms || i->run_superseded || (i->state != INSTANCE_STATE_REFUSED && !is_unstarted(i)))
         return false;
-    struct ulid holder = holder_of(t, i);
+    struct job_run grant = grant_of(t, i);
 
-    return ulid_equal(&holder, &c->self);
+    return is_here(c, &grant);
 }
 
 bool run_here_is_hopeless(const struct turn *t, const struct local *i)
@@ -96,9 +156,9 @@ bool run_here_is_over(const struct context *c, const struct turn *t, const struc
 {
     if (i->phase != PHASE_IDLE || i->state != INSTANCE_STATE_PENDING || local_named(c, i))
         return false;
-    struct ulid holder = holder_of(t, i);
+    struct job_run grant = grant_of(t, i);
 
-    return !ulid_equal(&holder, &c->self);
+    return !is_here(c, &grant);
 }
 
 bool run_here_is_kept(const struct locals *locals, const struct local *i)

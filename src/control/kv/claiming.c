@@ -93,9 +93,13 @@ static void send(struct turn *t, const struct member *keeper, enum wire_kind kin
 
 static void ask(struct key_store *store, struct context *c, struct turn *t, const struct local *i)
 {
-    struct claim_run claim = {
-        .service = i->service,
-        .run = {.id = i->id, .node = c->self, .run_ms = i->run_ms, .former = i->run_former}};
+    struct claim_run claim = {.service = i->service,
+                              .run = {.id = i->id,
+                                      .node = c->self,
+                                      .run_ms = i->run_ms,
+                                      .former = i->run_former,
+                                      .attempt = i->run_attempt,
+                                      .former_attempt = i->run_former_attempt}};
     const struct member *keeper = keeper_of(c);
     struct buf out = {0};
 

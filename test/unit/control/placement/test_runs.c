@@ -3,6 +3,7 @@
 
 #include "calendar/civil.h"
 #include "control/catalog/claims.h"
+#include "control/host/host.h"
 #include "control/host/run_here.h"
 #include "control/placement/place.h"
 #include "control/placement/runs.h"
@@ -530,6 +531,81 @@ static void test_a_run_is_started_when_claim_and_placement_cross(void **state)
     }
 }
 
+/* The host drops its record of a run that its shutdown cut short. A stale coordinator then places the run there again. */
+static void test_a_run_is_not_repeated_by_a_host_that_lost_its_record(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = job((struct job_spec){.kind = JOB_KIND_ONCE});
+    struct slot slot = slot_ordinal(0);
+
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_running(w, "redis") == 1, 5 * KITH_SEC);
+    world_pass(w, KITH_SEC);
+    unsigned host = world_host_of(w, "redis"), other = (host + 1) % 3;
+    const struct placement_row *was =
+        &catalog_placement(world_service(w, other, "redis"), &slot)->row;
+    struct placement_row row = {
+        .node = was->node, .instance = was->instance, .run_ms = was->run_ms};
+
+    world_shut_down(w, host);
+    world_pass(w, KITH_SEC);
+    world_restart(w, host);
+    world_pass(w, 2 * HOST_RETAIN);
+    assert_null(
+        catalog_instance(&w->nodes[host].control->context.catalog, &row.node, &row.instance));
+    struct turn t = world_begin(&w->nodes[host]);
+
+    assert_true(place_write(&w->nodes[host].control->context, &t, world_service(w, host, "redis"),
+                            &slot, &row));
+    world_finish(&w->nodes[host], &t);
+    world_pass(w, 10 * KITH_SEC);
+    assert_int_equal(starts(w), 1);
+    assert_int_equal(world_events(w, host, "job-lost", "not repeated"), 1);
+    world_free(w);
+}
+
+static void test_a_grant_passes_on_only_for_the_attempt_that_was_refused(void **state)
+{
+    (void)state;
+    struct arena mem = {0};
+    struct job_row row = {0};
+    struct job_run first = {.id = {{1}}, .node = {{1}}, .run_ms = 1, .attempt = 7}, again = first;
+    struct job_run other = {.id = {{1}},
+                            .node = {{2}},
+                            .run_ms = 1,
+                            .former = {{1}},
+                            .attempt = 99,
+                            .former_attempt = 7};
+
+    again.former = first.node;
+    again.former_attempt = again.attempt++;
+    assert_true(claims_take(&row, &first, 1, &mem));
+    assert_true(claims_take(&row, &again, 1, &mem));
+    assert_false(claims_take(&row, &other, 1, &mem));
+    other.former_attempt = again.attempt;
+    assert_true(claims_take(&row, &other, 1, &mem));
+    arena_deinit(&mem);
+}
+
+static void test_the_instances_of_a_forgotten_host_leave_the_catalog(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = job((struct job_spec){.kind = JOB_KIND_ONCE});
+
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_running(w, "redis") == 1, 5 * KITH_SEC);
+    world_pass(w, KITH_SEC);
+    unsigned host = world_host_of(w, "redis"), other = (host + 1) % 3;
+
+    world_kill(w, host);
+    world_forget(w, host, other);
+    world_pass(w, KITH_SEC);
+    assert_int_equal(world_service(w, other, "redis")->instances.count, 0);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -553,6 +629,9 @@ int main(void)
         cmocka_unit_test(test_what_a_job_cannot_have),
         cmocka_unit_test(test_with_quorum_runs_never_overlap),
         cmocka_unit_test(test_a_run_is_started_when_claim_and_placement_cross),
+        cmocka_unit_test(test_a_run_is_not_repeated_by_a_host_that_lost_its_record),
+        cmocka_unit_test(test_a_grant_passes_on_only_for_the_attempt_that_was_refused),
+        cmocka_unit_test(test_the_instances_of_a_forgotten_host_leave_the_catalog),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
