@@ -30,6 +30,7 @@ FUZZ_SECONDS_EACH = 8
 SANITIZED_SEEDS, SEEDS = 6, 40  # of scripts/sweep: the first 6 with sanitizers, the rest of 40 in the release build
 JOB_SEEDS = 20
 LEASE_SEEDS = 30
+CHURN_SEEDS = 150
 CLUSTERS = 3  # of real processes at once: they mostly wait, each on addresses of its own
 FIRST = {"test_voters.py"}  # waits for over a minute: by its name it would be the last, with the processors idle
 TALLY = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$")
@@ -193,6 +194,8 @@ def suite_sim(build):
                                     "--seeds", str(SEEDS - SANITIZED_SEEDS)]))
     total.add(run_program("sweep -- --jobs", ["scripts/sweep", "--build", "build", "--seeds", str(JOB_SEEDS), "--", "--jobs"]))
     total.add(run_program("sweep --leases", ["scripts/sweep", "--build", "build", "--seeds", str(LEASE_SEEDS), "--leases"]))
+    total.add(run_program("sweep --churn", ["scripts/sweep", "--build", build, "--seeds", str(SANITIZED_SEEDS), "--churn"]))
+    total.add(run_program("sweep --churn", ["scripts/sweep", "--build", "build", "--seeds", str(CHURN_SEEDS), "--churn"]))
     return total
 
 

@@ -59,6 +59,11 @@ const struct loads *peer_loads(const struct peer *p)
     return p->loads;
 }
 
+const struct journal *peer_journal(const struct peer *p)
+{
+    return p->journal;
+}
+
 const struct members *peer_members(const struct peer *p)
 {
     return p->members;

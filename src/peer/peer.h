@@ -16,6 +16,7 @@
 #include "wire/event.h"
 
 struct contents;
+struct journal;
 struct loads;
 struct peer;
 
@@ -35,5 +36,6 @@ kith_time peer_deadline(const struct peer *p);
 const struct state *peer_state(const struct peer *p);
 const struct members *peer_members(const struct peer *p);
 const struct loads *peer_loads(const struct peer *p);
+const struct journal *peer_journal(const struct peer *p);
 
 #endif

@@ -297,8 +297,7 @@ static void check_write(struct check *c, uint32_t host, kith_time now_us,
     arena_deinit(&mem);
 }
 
-/* The host itself was forgotten, and drops all it holds in this step. */
-static bool begins_anew(const struct effects *effects)
+bool check_begins_anew(const struct effects *effects)
 {
     for (size_t i = 0; i < effects->count; i++) {
         const struct effect *e = &effects->items[i];
@@ -397,7 +396,7 @@ void check_step(struct check *c, uint32_t host, kith_time now_us, const struct e
     bool moved = false, starts = false;
     if (c->off)
         return;
-    bool anew = begins_anew(effects);
+    bool anew = check_begins_anew(effects);
     if (anew)
         check_dropped(c, host, now_us, /* gone= */ false);
     struct watch *watch = &c->hosts[host];

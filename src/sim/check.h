@@ -39,6 +39,9 @@ void check_crash(struct check *c, uint32_t host, uint64_t kept);
 void check_step(struct check *c, uint32_t host, kith_time now_us, const struct effects *effects,
                 const struct state *state, const struct members *members, const struct disk *disk);
 
+/* The host was forgotten, and drops all its rows in this step. */
+bool check_begins_anew(const struct effects *effects);
+
 /* A client was told that its command is done. */
 void check_acknowledged(struct check *c, uint32_t host, kith_time now_us,
                         const struct ulid *command, const struct disk *disk);

@@ -22,6 +22,11 @@ const char *fault_name(enum fault f)
         [FAULT_EXIT] = "exit",
         [FAULT_SICK] = "sick",
         [FAULT_PORT_TAKEN] = "port_taken",
+        [FAULT_LEAVE] = "leave",
+        [FAULT_SHUTDOWN] = "shutdown",
+        [FAULT_WIPE] = "wipe",
+        [FAULT_FORGET] = "forget",
+        [FAULT_RECREATE] = "recreate",
     };
     return f < FAULT_KINDS ? names[f] : "?";
 }

@@ -22,7 +22,7 @@ static void weigh_all(struct plan *p)
 {
     for (int i = 0; i < FAULT_KINDS; i++)
         p->weights[i] = i == FAULT_LOST_WRITES || i == FAULT_CLOSE_WAY || i == FAULT_ANEW ||
-                                i == FAULT_REPLACE || rng_below(p->w->rng, 2)
+                                i == FAULT_REPLACE || i >= FAULT_LEAVE || rng_below(p->w->rng, 2)
                             ? 0
                             : 1 + (uint32_t)rng_below(p->w->rng, 5);
 }
@@ -46,12 +46,26 @@ static void weigh_cuts(struct plan *p)
     p->weights[FAULT_REPLACE] = p->w->replaces ? 2 : 0;
 }
 
+static void weigh_churn(struct plan *p)
+{
+    static const enum fault kinds[] = {
+        FAULT_CUT,   FAULT_CUT_ONE_WAY, FAULT_PAUSE, FAULT_KILL,   FAULT_POWER,   FAULT_RESTART,
+        FAULT_LEAVE, FAULT_SHUTDOWN,    FAULT_WIPE,  FAULT_FORGET, FAULT_RECREATE};
+
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+        p->weights[kinds[i]] = (uint32_t)rng_below(p->w->rng, kinds[i] >= FAULT_LEAVE ? 5 : 3);
+}
+
 struct plan *plan_new(struct site_world *w, enum plan_kind kind)
 {
-    static void (*const weigh[])(struct plan *) = {
-        [PLAN_ALL] = weigh_all, [PLAN_CRASHES] = weigh_crashes, [PLAN_CUTS] = weigh_cuts};
-    static const kith_time longest_gap_us[] = {
-        [PLAN_ALL] = 8 * KITH_SEC, [PLAN_CRASHES] = 3 * KITH_SEC, [PLAN_CUTS] = 20 * KITH_SEC};
+    static void (*const weigh[])(struct plan *) = {[PLAN_ALL] = weigh_all,
+                                                   [PLAN_CRASHES] = weigh_crashes,
+                                                   [PLAN_CUTS] = weigh_cuts,
+                                                   [PLAN_CHURN] = weigh_churn};
+    static const kith_time longest_gap_us[] = {[PLAN_ALL] = 8 * KITH_SEC,
+                                               [PLAN_CRASHES] = 3 * KITH_SEC,
+                                               [PLAN_CUTS] = 20 * KITH_SEC,
+                                               [PLAN_CHURN] = 6 * KITH_SEC};
     struct plan *p = mem_alloc(sizeof(*p));
     p->w = w;
     p->kind = kind;
@@ -238,10 +252,7 @@ void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
     case FAULT_PORT_TAKEN:
         sim_procs_take_port(site_procs(s));
         return;
-    case FAULT_LOST_WRITES:
-    case FAULT_CLOSE_WAY:
-    case FAULT_ANEW:
-    case FAULT_KINDS:
+    default: /* not drawn, or played by churn.c */
         return;
     }
     later(p, SIM_FAULT_END, f, now_us + f->lasts_us);

@@ -22,6 +22,8 @@ enum plan_kind {
     PLAN_CRASHES,
     /* nothing but cuts of all shapes, pauses, daemons that are restarted and wrong clocks, up to a minute long */
     PLAN_CUTS,
+    /* partitions, pauses and crashes, and the faults of churn.h */
+    PLAN_CHURN,
 };
 
 struct plan *plan_new(struct site_world *w, enum plan_kind kind);

@@ -170,7 +170,7 @@ static void act_around(struct site_world *w, const struct scenario_fault *f, uin
         sim_load_rules(w->operator, host, now_us);
         break;
     case SCENARIO_FORGET:
-        sim_load_forget(w->operator, site_node(w->sites[host]), now_us);
+        (void)sim_load_forget(w->operator, site_node(w->sites[host]), now_us);
         break;
     case SCENARIO_BREAK:
         net_break_some(w->net, host, now_us);

@@ -120,8 +120,7 @@ void sim_leases_start(struct site_world *w, uint32_t host, const struct effect_s
 
 static bool works(const struct site_world *w, uint32_t host)
 {
-    kith_time until_us;
-    return site_runs(w->sites[host]) && !site_paused(w->sites[host], &until_us);
+    return site_works(w->sites[host]);
 }
 
 /* Whoever is considered dead, and knows it, has no say until it has risen; one that was so twice within minutes takes

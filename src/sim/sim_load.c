@@ -239,24 +239,26 @@ static struct site *who_misses(const struct sim_load *l, const struct ulid *node
     for (uint32_t i = 0; i < l->w->sites_n; i++) {
         struct site *s = l->w->sites[i];
         const struct member *m =
-            site_runs(s) ? members_get(peer_members(site_peer(s)), node) : NULL;
-        if (m && m->state == MEMBER_STATE_DEAD && !m->forgotten && !ulid_equal(site_node(s), node))
+            site_works(s) ? members_get(peer_members(site_peer(s)), node) : NULL;
+        if (m && m->row && m->state != MEMBER_STATE_ALIVE && !m->forgotten &&
+            !ulid_equal(site_node(s), node))
             return s;
     }
     return NULL;
 }
 
-void sim_load_forget(struct sim_load *l, const struct ulid *node, kith_time now_us)
+bool sim_load_forget(struct sim_load *l, const struct ulid *node, kith_time now_us)
 {
     struct site *to = who_misses(l, node);
     struct buf payload = {0};
     struct forget forget = {.node = bytes_str(ulid_text(node).s)};
     if (!to)
-        return;
+        return false;
     ulid_next(&l->ulids, &forget.id, site_wall(to, now_us), l->w->rng);
     forget_encode(&payload, &forget);
     send(l, to, WIRE_FORGET, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
+    return true;
 }
 
 void sim_load_rules(struct sim_load *l, uint32_t host, kith_time now_us)

@@ -21,8 +21,8 @@ void sim_load_use(struct sim_load *l, const struct service_spec *specs, size_t n
 /* One change at this host: a request that is refused for what is in it, and recorded as such. So one command
  * and two rows of its history go to everybody, in one payload, and nobody acts on them. */
 void sim_load_write(struct sim_load *l, uint32_t host, kith_time now_us);
-/* Asks a host that considers this one dead to forget it, if there is one. */
-void sim_load_forget(struct sim_load *l, const struct ulid *node, kith_time now_us);
+/* Asks a host that considers this one dead to forget it. False: there is none. */
+bool sim_load_forget(struct sim_load *l, const struct ulid *node, kith_time now_us);
 /* Puts the rules of sim_alerts.h there, for all. */
 void sim_load_rules(struct sim_load *l, uint32_t host, kith_time now_us);
 void sim_load_reply(void *load, uint32_t host, uint64_t route, struct bytes frame,

@@ -30,9 +30,11 @@ enum sim_kind {
     SIM_BOUNCE, /* a host's daemon is killed, and starts again at b */
     SIM_MARK,   /* from here on it is measured when all agree: a: enum sim_mark */
     SIM_FAULT,  /* the next fault begins */
+    SIM_CHURN,  /* a later part of a fault, or a command: churn.c */
     SIM_FAULT_END, /* a fault ends */
     SIM_LOAD,      /* the operator does something */
     SIM_RACE,      /* a host's client does something */
+    SIM_CLIENT,    /* likewise: churn_clients.h */
     SIM_HEAL,      /* faults are over */
     SIM_LOOK,      /* has it converged? */
 };

@@ -1,6 +1,7 @@
 #include "sim/site_internal.h"
 
 #include "base/mem.h"
+#include "sim/churn.h"
 #include "sim/disturb.h"
 #include "sim/moves.h"
 #include "sim/reach.h"
@@ -44,6 +45,11 @@ void site_replace(struct site *s, kith_time now_us)
     measure_host(w->measure, s->index, &s->node);
 }
 
+void site_set_founder(struct site *s, bool founder)
+{
+    s->founder = founder;
+}
+
 struct site *site_new(struct site_world *w, uint32_t index)
 {
     static const char ports[] = {'4', '5', '8'};
@@ -51,6 +57,7 @@ struct site *site_new(struct site_world *w, uint32_t index)
     struct site *s = mem_alloc(sizeof(*s));
     s->w = w;
     s->index = index;
+    s->founder = index == 0 || w->all_founders;
     snprintf(s->name, sizeof(s->name), "h%u", index + 1);
     snprintf(s->host, sizeof(s->host), "10.0.%u.%u", index / 250, index % 250 + 1);
     for (size_t i = 0; i < 3 * (size_t)w->ways; i++)
@@ -76,6 +83,11 @@ void site_free(struct site *s)
 bool site_runs(const struct site *s)
 {
     return s->peer != NULL;
+}
+
+bool site_works(const struct site *s)
+{
+    return s->peer && !s->paused;
 }
 
 bool site_paused(const struct site *s, kith_time *ret_until_us)
@@ -257,6 +269,13 @@ static void execute_check(struct site *s, const struct effect_check *e, kith_tim
         sim_procs_check(s->procs, e, s->run, now_us);
 }
 
+static void execute_signal(struct site *s, const struct effect_signal *e, kith_time now_us)
+{
+    if (!s->w->churn) /* its operator ends healthy instances on purpose */
+        disturb_check(s->w, s->index, e, now_us);
+    sim_procs_signal(s->procs, e, now_us);
+}
+
 /* Executes one effect. True: the daemon is gone. */
 static bool execute(struct site *s, const struct effect *e, kith_time now_us)
 {
@@ -286,8 +305,7 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
         execute_start(s, &e->start, now_us);
         break;
     case EFFECT_SIGNAL:
-        disturb_check(s->w, s->index, &e->signal, now_us);
-        sim_procs_signal(s->procs, &e->signal, now_us);
+        execute_signal(s, &e->signal, now_us);
         break;
     case EFFECT_LEASE:
         sim_procs_lease(s->procs, &e->lease.instance, site_when_since_boot(s, e->lease.until_us));
@@ -410,6 +428,8 @@ void site_event(struct site *s, struct event *event, kith_time now_us)
         check_violation(w->check, s->index, now_us, "takes an honest row for a forgery");
     check_step(w->check, s->index, now_us, &w->effects, peer_state(s->peer), peer_members(s->peer),
                s->disk);
+    if (w->churn)
+        churn_step(w->churn, s->index, &w->effects, now_us);
     measure_step(w->measure, s->index, &w->effects, peer_members(s->peer), now_us);
     for (size_t i = 0; i < w->effects.count; i++) {
         trace_effect(w, &w->effects.items[i]);

@@ -40,6 +40,8 @@ struct site_world {
     struct sim_alerts *alerts;
     struct sim_jobs *jobs;     /* NULL: the operator's services run all the time */
     struct sim_leases *leases; /* NULL: all of them are available on both sides of a cut */
+    struct churn *churn;       /* NULL: none */
+    bool all_founders;         /* every host has a founder's token, not only the first */
     bool replaces; /* hosts are replaced, and nobody forgets those that are gone before all heals */
     struct ulid *gone;
     uint32_t gone_n;
@@ -76,11 +78,14 @@ void site_kill(struct site *s, bool power,
 void site_power(struct site *s, bool on);
 /* After its power was cut: it is gone for good, and a new one has its place, address and name, that never ran. */
 void site_replace(struct site *s, kith_time now_us);
+/* The kind of token that it gets when it next loses its data. */
+void site_set_founder(struct site *s, bool founder);
 void site_pause(struct site *s, bool on, kith_time now_us, kith_time until_us);
 void site_step_clock(struct site *s, kith_time by_us);
 void site_mend(struct site *s); /* clock and disk are right again */
 
 bool site_runs(const struct site *s);
+bool site_works(const struct site *s); /* it runs and is not paused */
 bool site_paused(const struct site *s, kith_time *ret_until_us);
 uint32_t site_run(const struct site *s);
 kith_time site_wall(const struct site *s, kith_time now_us);

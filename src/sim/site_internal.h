@@ -12,6 +12,7 @@ struct site {
     struct ulid node;
     struct sign_pair sign;
     struct curve_pair curve;
+    bool founder;
     struct buf token;
     struct ulid_source ulids;
     struct disk *disk;

@@ -23,7 +23,7 @@ void site_make_token(struct site *s)
         .seeds = seeds,
         .seeds_n = seeds_n,
     };
-    if (s->index == 0)
+    if (s->founder)
         request.ring_secret = w->ring.secret;
     ulid_next(&s->ulids, &request.id, SITE_WALL_START, w->rng);
     buf_reset(&s->token);
@@ -55,7 +55,7 @@ void site_make_start(struct site *s, struct event *ret, struct start_lists *list
         .sign_public = s->sign.public_key,
         .version = bytes_str("sim"),
         .tombstones_us = w->warm ? 0 : SITE_TOMBSTONES,
-        .vote_away_us = w->replaces ? SITE_VOTE_AWAY : 0,
+        .vote_away_us = w->replaces || w->churn ? SITE_VOTE_AWAY : 0,
     };
     memcpy(ret->start.sign_secret, s->sign.secret, sizeof(ret->start.sign_secret));
     if (w->warm) {

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "sim/baseline/rival.h"
+#include "sim/churn.h"
 #include "sim/converge.h"
 #include "sim/moves.h"
 #include "sim/script.h"
@@ -50,7 +51,8 @@ static void at_number(struct world *w, enum sim_kind kind, uint64_t number, kith
 
 static void schedule_load(struct world *w, const struct world_options *o)
 {
-    if (o->applies_n == 0 && !(o->scenario && o->scenario->services == SCENARIO_OFF))
+    if (o->applies_n == 0 && o->faults != PLAN_CHURN &&
+        !(o->scenario && o->scenario->services == SCENARIO_OFF))
         at(w, SIM_LOAD, 0, 3 * KITH_SEC);
     for (size_t i = 0; i < o->applies_n; i++)
         at_number(w, SIM_LOAD, i + 1, o->applies[i].at_us);
@@ -72,6 +74,8 @@ static void reply(void *operator, uint32_t host, uint64_t route, struct bytes fr
     struct world *w = operator;
     if (route & RACE_ROUTE)
         race_reply(w->race, host, route & ~SITE_OPERATOR, frame, now_us);
+    else if (route & CHURN_ROUTE)
+        churn_reply(w->common.churn, route, frame, now_us);
     else
         sim_load_reply(w->load, host, route, frame, now_us);
 }
@@ -130,7 +134,8 @@ static void make_sites(struct world *w, const struct world_options *o)
     c->folders = sim_folders_new();
     c->alerts = sim_alerts_new(o->peers);
     c->net = net_new(o->peers, o->map, &w->rng, &w->queue, &w->counts);
-    c->check = check_new(o->peers, s && s->check == SCENARIO_OFF);
+    /* check.h expects every acknowledged row to survive, but with churn hosts lose their data. */
+    c->check = check_new(o->peers, o->faults == PLAN_CHURN || (s && s->check == SCENARIO_OFF));
     c->measure = measure_new(o->peers, c->net, s ? s->measure_us : 0);
     net_measure(c->net, c->measure);
     c->warm = s && s->warm;
@@ -154,7 +159,8 @@ static void setup(struct world *w, const struct world_options *o)
         .rng = &w->rng, .queue = &w->queue, .counts = &w->counts, .trace = o->trace};
     make_keys(w);
     c->replaces = o->replaces;
-    if (o->leases)
+    c->all_founders = o->faults == PLAN_CHURN && rng_below(&w->rng, 2) == 0;
+    if (o->leases || o->faults == PLAN_CHURN)
         c->leases = sim_leases_new();
     make_sites(w, o);
     if (c->warm)
@@ -169,6 +175,8 @@ static void setup(struct world *w, const struct world_options *o)
     c->replied = w;
     c->on_reply = reply;
     w->plan = plan_new(c, o->faults);
+    if (o->faults == PLAN_CHURN)
+        c->churn = churn_new(c, w->plan);
     at(w, SIM_HEAL, 0, o->until_us);
     schedule_load(w, o);
     schedule_faults(w, o);
@@ -179,6 +187,7 @@ static void teardown(struct world *w)
 {
     sim_load_free(w->load);
     race_free(w->race);
+    churn_free(w->common.churn);
     sim_jobs_free(w->common.jobs);
     sim_leases_free(w->common.leases);
     plan_free(w->plan);
@@ -213,7 +222,8 @@ static void fault(struct world *w, const struct sim_item *item)
         return;
     }
     plan_draw(w->plan, &f);
-    plan_begin(w->plan, &f, item->at_us);
+    if (!w->common.churn || !churn_begin(w->common.churn, &f, item->at_us))
+        plan_begin(w->plan, &f, item->at_us);
     at(w, SIM_FAULT, 0, item->at_us + plan_gap(w->plan));
 }
 
@@ -241,6 +251,8 @@ static void heal(struct world *w, kith_time now_us)
     w->healed_us = now_us;
     if (w->race)
         race_heal(w->race);
+    if (w->common.churn)
+        churn_heal(w->common.churn, now_us);
     w->heap_bytes = w->options->heap ? w->options->heap() : 0;
     measure_finish(w->common.measure, now_us, &w->measured);
     if (w->options->scenario && w->options->scenario->converge == SCENARIO_OFF) {
@@ -255,15 +267,17 @@ static void heal(struct world *w, kith_time now_us)
 static void look(struct world *w, kith_time now_us)
 {
     buf_reset(&w->why);
-    /* Whoever is forgotten has no vote at once: only when the others have heard of what it had decided with them. */
     for (uint32_t i = 0; now_us - w->healed_us >= FORGET_AFTER && i < w->common.gone_n; i++)
-        sim_load_forget(w->load, &w->common.gone[i], now_us);
+        (void)sim_load_forget(w->load, &w->common.gone[i], now_us);
     if ((!w->race || race_is_over(w->race, &w->why)) &&
+        (!w->common.churn || churn_is_over(w->common.churn, &w->why)) &&
         sim_jobs_go_on(w->common.jobs, w->healed_us, &w->why) &&
         converge_look(&w->common, &w->why)) {
         w->done = true;
         if (w->race)
             race_final(w->race, 0, now_us);
+        if (w->common.churn)
+            churn_final(w->common.churn, now_us);
         for (uint32_t i = 0; i < w->common.sites_n; i++)
             check_final(w->common.check, i, now_us, peer_state(site_peer(w->common.sites[i])));
         sim_alerts_final(&w->common, now_us);
@@ -403,6 +417,10 @@ static void dispatch(struct world *w, const struct sim_item *item)
         break;
     case SIM_RACE:
         race_now(w, item);
+        break;
+    case SIM_CHURN:
+    case SIM_CLIENT:
+        churn_item(w->common.churn, item);
         break;
     case SIM_HEAL:
         heal(w, item->at_us);

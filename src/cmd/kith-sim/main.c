@@ -8,6 +8,7 @@
 #include "cmd/kith-sim/sim_report.h"
 #include "cmd/kith-sim/sim_scenario.h"
 #include "pki/keys.h"
+#include "sim/churn_check.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -22,7 +23,7 @@ int kith_plant = PLANT_NONE;
 
 static const char usage[] =
     "usage: kith-sim [--peers N] [--seed S] [--seeds COUNT] [--scenario FILE] [--until SECONDS]\n"
-    "                [--rival NAME] [--calm | --crashes | --cuts] [--jobs | --race | --count N | --leases] [--replace]\n"
+    "                [--rival NAME] [--calm | --crashes | --cuts | --churn] [--jobs | --race | --count N | --leases] [--replace]\n"
     "                [--twice] [--measure] [--trace] [-o text|json]\n"
     "\n"
     "Runs a cluster of N hosts in virtual time under faults drawn from the seed, heals it, and "
@@ -50,6 +51,8 @@ static const char usage[] =
     "  --crashes         no faults but crashes: kills, power cuts, disks that are slow or full\n"
     "  --cuts            no faults but cuts, pauses, restarted daemons and wrong clocks; and nobody\n"
     "                    changes anything after the beginning\n"
+    "  --churn           hosts leave, shut down together, are wiped and forgotten, and a service is\n"
+    "                    re-created, all during partitions; 3 to 31 hosts, by default 3 to 5\n"
     "  --count N         clients at the first N peers count a key up by compare and set, one after the other\n"
     "  --twice           run each seed twice and compare the trace hashes\n"
     "  --measure         print what was measured, also without a scenario that says warm\n"
@@ -144,6 +147,7 @@ enum {
     OPT_CALM,
     OPT_CRASHES,
     OPT_CUTS,
+    OPT_CHURN,
     OPT_RACE,
     OPT_JOBS,
     OPT_LEASES,
@@ -165,6 +169,7 @@ static const struct option long_options[] = {
     {"calm", no_argument, NULL, OPT_CALM},
     {"crashes", no_argument, NULL, OPT_CRASHES},
     {"cuts", no_argument, NULL, OPT_CUTS},
+    {"churn", no_argument, NULL, OPT_CHURN},
     {"race", no_argument, NULL, OPT_RACE},
     {"jobs", no_argument, NULL, OPT_JOBS},
     {"leases", no_argument, NULL, OPT_LEASES},
@@ -208,10 +213,9 @@ static int option(struct options *o, int c)
         o->calm = true;
         return 0;
     case OPT_CRASHES:
-        o->faults = PLAN_CRASHES;
-        return 0;
     case OPT_CUTS:
-        o->faults = PLAN_CUTS;
+    case OPT_CHURN:
+        o->faults = c == OPT_CRASHES ? PLAN_CRASHES : c == OPT_CUTS ? PLAN_CUTS : PLAN_CHURN;
         return 0;
     case OPT_JOBS:
         o->jobs = true;
@@ -294,7 +298,7 @@ static bool run_seed(const struct options *o, const struct sim_scenario *scenari
     if (options.seed == 0)
         options.seed = 1;
     if (options.peers == 0)
-        options.peers = (uint32_t)rng_between(&rng, 3, 20);
+        options.peers = (uint32_t)rng_between(&rng, 3, o->faults == PLAN_CHURN ? 5 : 20);
     struct world_result result, again;
     double began_s = seconds();
     world_run(&options, &result);
@@ -339,6 +343,11 @@ int main(int argc, char **argv)
     }
     if (o.rival != WORLD_KITH && !o.scenario) {
         fputs("kith-sim: --rival needs a --scenario\n", stderr);
+        return 2;
+    }
+    if (o.faults == PLAN_CHURN &&
+        (o.scenario || (o.peers && o.peers < 3) || o.peers > CHURN_HOSTS_MAX)) {
+        fputs("kith-sim: --churn needs 3 to 31 peers, and no --scenario\n", stderr);
         return 2;
     }
     struct sim_scenario scenario = {0};

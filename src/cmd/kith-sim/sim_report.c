@@ -20,6 +20,8 @@ static void print_command(const struct sim_report *r, FILE *out)
         fputs(" --crashes", out);
     if (r->options->faults == PLAN_CUTS)
         fputs(" --cuts", out);
+    if (r->options->faults == PLAN_CHURN)
+        fputs(" --churn", out);
     if (r->options->race)
         fputs(" --race", out);
     if (r->options->jobs)

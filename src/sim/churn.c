@@ -1,0 +1,335 @@
+#include "sim/churn.h"
+
+#include "base/mem.h"
+#include "sim/churn_check.h"
+#include "sim/churn_clients.h"
+#include "sim/sim_load.h"
+
+#include <stdio.h>
+
+#define CLUSTER_IS_UP (3 * KITH_SEC)
+#define NOBODY        UINT32_MAX
+
+enum action {                     /* a of SIM_CHURN */
+              ACTION_APPLY,       /* the service and the periodic job */
+              ACTION_APPLY_ONCE,  /* another `once` job */
+              ACTION_REMOVE,      /* the service */
+              ACTION_RETURN,      /* the host starts as soon as its daemon has exited */
+              ACTION_PARTITION,   /* b hosts, from this one on, against the rest */
+              ACTION_FORGET,      /* the host */
+              ACTION_FORGET_GONE, /* all that were wiped */
+};
+
+struct churn {
+    struct site_world *w;
+    struct plan *plan;
+    struct churn_check *check;
+    struct churn_clients *clients;
+    struct ulid_source ulids;
+    uint32_t once_n;
+    uint32_t leaving;    /* hosts that are yet to return */
+    uint32_t forgetting; /* the host that is yet to learn that it was forgotten; NOBODY */
+    bool healed;
+};
+
+static void later(struct churn *c, enum action action, uint32_t host, uint64_t b, kith_time at_us)
+{
+    struct sim_item item = {.at_us = at_us, .kind = SIM_CHURN, .host = host, .a = action, .b = b};
+
+    sim_queue_add(c->w->queue, &item);
+}
+
+struct churn *churn_new(struct site_world *w, struct plan *plan)
+{
+    struct churn *c = mem_alloc(sizeof(*c));
+
+    *c = (struct churn){.w = w,
+                        .plan = plan,
+                        .check = churn_check_new(w),
+                        .clients = churn_clients_new(w, CLUSTER_IS_UP),
+                        .forgetting = NOBODY};
+    later(c, ACTION_APPLY, 0, 0, CLUSTER_IS_UP);
+    later(c, ACTION_APPLY_ONCE, 0, 0, CLUSTER_IS_UP);
+    return c;
+}
+
+void churn_free(struct churn *c)
+{
+    if (!c)
+        return;
+    churn_check_free(c->check);
+    churn_clients_free(c->clients);
+    mem_free(c);
+}
+
+/* ---- the operator ---- */
+
+static uint32_t any_host(const struct churn *c)
+{
+    return (uint32_t)rng_below(c->w->rng, c->w->sites_n);
+}
+
+static struct ulid command_id(struct churn *c, uint32_t host, kith_time now_us)
+{
+    struct ulid id;
+
+    ulid_next(&c->ulids, &id, site_wall(c->w->sites[host], now_us), c->w->rng);
+    return id;
+}
+
+static struct service_spec job_spec(const char *name, struct job_spec job)
+{
+    static const struct bytes program = {(const uint8_t *)PROCS_ENDS, sizeof(PROCS_ENDS) - 1};
+
+    return (struct service_spec){.name = bytes_str(name),
+                                 .argv = &program,
+                                 .argv_n = 1,
+                                 .on_exit = ON_EXIT_NEVER,
+                                 .job = job,
+                                 .stop = {.signal = 15, .grace_ms = 500}};
+}
+
+static void apply(struct churn *c, uint32_t host, const struct service_spec *specs, uint32_t n,
+                  kith_time now_us)
+{
+    struct apply request = {.id = command_id(c, host, now_us), .specs = specs, .specs_n = n};
+
+    churn_clients_command(c->clients, host, WIRE_APPLY, &request, now_us);
+}
+
+static void apply_services(struct churn *c, uint32_t host, kith_time now_us)
+{
+    struct bytes program = bytes_str("/usr/bin/example");
+    struct service_spec specs[] = {
+        {.name = bytes_str(CHURN_SERVICE),
+         .count = 1,
+         .argv = &program,
+         .argv_n = 1,
+         .data = DATA_KIND_CACHE,
+         .stop = {.signal = 15, .grace_ms = 500}},
+        job_spec(CHURN_JOB, (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 9000})};
+
+    specs[0].partition = specs[1].partition = PARTITION_QUORUM;
+    apply(c, host, specs, now_us == CLUSTER_IS_UP ? 2 : 1, now_us);
+}
+
+static void apply_once(struct churn *c, kith_time now_us)
+{
+    char name[16];
+
+    snprintf(name, sizeof(name), "once%u", c->once_n++);
+    struct service_spec spec = job_spec(name, (struct job_spec){.kind = JOB_KIND_ONCE});
+
+    apply(c, any_host(c), &spec, 1, now_us);
+    later(c, ACTION_APPLY_ONCE, 0, 0, now_us + rng_between(c->w->rng, 2 * KITH_SEC, 10 * KITH_SEC));
+}
+
+static void remove_service(struct churn *c, uint32_t host, kith_time now_us)
+{
+    struct change request = {.id = command_id(c, host, now_us),
+                             .kind = COMMAND_KIND_RM,
+                             .service = bytes_str(CHURN_SERVICE),
+                             .force = rng_below(c->w->rng, 2) == 0};
+
+    churn_clients_command(c->clients, host, WIRE_CHANGE, &request, now_us);
+}
+
+static void forget_gone(struct churn *c, kith_time now_us)
+{
+    for (uint32_t i = 0; i < c->w->gone_n; i++)
+        (void)sim_load_forget(c->w->operator, & c->w->gone[i], now_us);
+    if (c->healed)
+        later(c, ACTION_FORGET_GONE, 0, 0, now_us + 2 * KITH_SEC);
+}
+
+/* ---- faults ---- */
+
+static void partition(struct churn *c, uint32_t first, uint32_t n, kith_time now_us)
+{
+    struct plan_fault cut = {.kind = FAULT_CUT,
+                             .who = first,
+                             .to = first + n,
+                             .lasts_us = rng_between(c->w->rng, 3 * KITH_SEC, 16 * KITH_SEC)};
+
+    plan_begin(c->plan, &cut, now_us);
+}
+
+static bool may_lose_a_voter(const struct churn *c)
+{
+    return c->forgetting == NOBODY && churn_check_all_vote(c->check) && c->leaving == 0;
+}
+
+static bool shut_down(struct churn *c, uint32_t host, bool resigns, kith_time back_us,
+                      kith_time now_us)
+{
+    if (!site_works(c->w->sites[host]))
+        return false;
+    if (resigns)
+        churn_clients_command(c->clients, host, WIRE_LEAVE, &(struct leave){0}, now_us);
+    else
+        site_event(c->w->sites[host], &(struct event){.kind = EVENT_STOP, .leave = true}, now_us);
+    c->leaving++;
+    later(c, ACTION_RETURN, host, site_run(c->w->sites[host]), back_us);
+    return true;
+}
+
+static bool shut_down_several(struct churn *c, const struct plan_fault *f, kith_time now_us)
+{
+    uint32_t hosts = c->w->sites_n, n = (uint32_t)rng_between(c->w->rng, 2, hosts), down = 0;
+
+    for (uint32_t i = 0; i < n; i++)
+        down +=
+            shut_down(c, (f->who + i) % hosts, /* resigns= */ false, now_us + f->lasts_us, now_us);
+    if (rng_below(c->w->rng, 3) > 0)
+        later(c, ACTION_PARTITION, f->who, n, now_us + f->lasts_us - 1);
+    return down > 1;
+}
+
+static void come_back(struct churn *c, const struct sim_item *item)
+{
+    struct site *s = c->w->sites[item->host];
+
+    if (site_run(s) == item->b) {
+        later(c, ACTION_RETURN, item->host, item->b, item->at_us + 500 * KITH_MS);
+        return;
+    }
+    c->leaving--;
+    sim_queue_add(c->w->queue,
+                  &(struct sim_item){.at_us = item->at_us, .kind = SIM_BOOT, .host = item->host});
+}
+
+static void wipe(struct churn *c, const struct plan_fault *f, kith_time now_us)
+{
+    struct site *s = c->w->sites[f->who];
+    struct rng *rng = c->w->rng;
+
+    site_kill(s, /* power= */ true, now_us);
+    churn_check_lost_data(c->check, f->who);
+    churn_clients_lost_data(c->clients, f->who);
+    site_set_founder(s, rng_below(rng, 2) == 0);
+    site_replace(s, now_us);
+    if (rng_below(rng, 2) == 0)
+        partition(c, f->who, 1, now_us);
+    sim_queue_add(
+        c->w->queue,
+        &(struct sim_item){.at_us = now_us + f->lasts_us / 8, .kind = SIM_BOOT, .host = f->who});
+    later(c, ACTION_FORGET_GONE, 0, 0, now_us + f->lasts_us);
+}
+
+static void recreate(struct churn *c, const struct plan_fault *f, kith_time now_us)
+{
+    uint32_t host = any_host(c);
+    kith_time at_us = now_us + rng_between(c->w->rng, 0, 3 * KITH_SEC);
+
+    partition(c, f->who, (uint32_t)rng_between(c->w->rng, 1, c->w->sites_n / 2), now_us);
+    later(c, ACTION_REMOVE, host, 0, at_us);
+    later(c, ACTION_APPLY, host, 0, at_us + rng_between(c->w->rng, KITH_MS, 2 * KITH_SEC));
+}
+
+bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
+{
+    bool happens = true;
+
+    switch (f->kind) {
+    case FAULT_LEAVE:
+        happens = shut_down(c, f->who, may_lose_a_voter(c) && rng_below(c->w->rng, 2) == 0,
+                            now_us + f->lasts_us, now_us);
+        break;
+    case FAULT_SHUTDOWN:
+        happens = shut_down_several(c, f, now_us);
+        break;
+    case FAULT_WIPE:
+        happens = may_lose_a_voter(c);
+        if (happens)
+            wipe(c, f, now_us);
+        break;
+    case FAULT_FORGET:
+        if (may_lose_a_voter(c)) {
+            c->forgetting = f->who;
+            partition(c, f->who, 1, now_us);
+            later(c, ACTION_FORGET, f->who, 0, now_us + 2500 * KITH_MS);
+        }
+        return true; /* counted when it is forgotten */
+    case FAULT_RECREATE:
+        recreate(c, f, now_us);
+        break;
+    default:
+        return false;
+    }
+    c->w->counts->n[f->kind] += happens;
+    return true;
+}
+
+static void forget(struct churn *c, uint32_t host, kith_time now_us)
+{
+    if (!c->healed && sim_load_forget(c->w->operator, site_node(c->w->sites[host]), now_us))
+        c->w->counts->n[FAULT_FORGET]++;
+    else
+        c->forgetting = NOBODY;
+}
+
+/* What starts something new ends with the faults. */
+static void act_until_healed(struct churn *c, const struct sim_item *item)
+{
+    if (item->a == ACTION_APPLY)
+        apply_services(c, item->host, item->at_us);
+    else if (item->a == ACTION_APPLY_ONCE)
+        apply_once(c, item->at_us);
+    else if (item->a == ACTION_REMOVE)
+        remove_service(c, item->host, item->at_us);
+    else
+        partition(c, item->host, (uint32_t)item->b, item->at_us);
+}
+
+void churn_item(struct churn *c, const struct sim_item *item)
+{
+    if (item->kind == SIM_CLIENT)
+        churn_clients_act(c->clients, item->host, item->at_us);
+    else if (item->a == ACTION_RETURN)
+        come_back(c, item);
+    else if (item->a == ACTION_FORGET)
+        forget(c, item->host, item->at_us);
+    else if (item->a == ACTION_FORGET_GONE)
+        forget_gone(c, item->at_us);
+    else if (!c->healed)
+        act_until_healed(c, item);
+}
+
+void churn_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time now_us)
+{
+    churn_clients_reply(c->clients, route, frame, now_us);
+}
+
+void churn_step(struct churn *c, uint32_t host, const struct effects *effects, kith_time now_us)
+{
+    if (check_begins_anew(effects)) {
+        c->forgetting = host == c->forgetting ? NOBODY : c->forgetting;
+        churn_check_lost_data(c->check, host);
+        churn_clients_lost_data(c->clients, host);
+    }
+    churn_check_step(c->check, host, effects, now_us);
+    churn_clients_step(c->clients, host, effects, now_us);
+}
+
+/* ---- the end ---- */
+
+void churn_heal(struct churn *c, kith_time now_us)
+{
+    c->healed = true;
+    churn_clients_heal(c->clients);
+    later(c, ACTION_FORGET_GONE, 0, 0, now_us + KITH_SEC);
+}
+
+bool churn_is_over(const struct churn *c, struct buf *why)
+{
+    if (c->leaving || !churn_check_all_vote(c->check)) {
+        buf_str(why, "not every host is a voter");
+        return false;
+    }
+    return churn_clients_succeeded(c->clients, why) && churn_check_runs_are_over(c->check, why);
+}
+
+void churn_final(struct churn *c, kith_time now_us)
+{
+    churn_clients_final(c->clients, now_us);
+}

@@ -1,0 +1,40 @@
+#ifndef KITH_SIM_CHURN_H
+#define KITH_SIM_CHURN_H
+/*
+ * kith-sim --churn: faults of membership on top of partitions, pauses and crashes.
+ *
+ *     leave      one host is shut down, or runs `kith leave`, and returns
+ *     shutdown   several hosts are shut down at once, and often return behind a partition
+ *     wipe       a host loses its data directory, and starts with either kind of token
+ *     forget     a host is isolated and forgotten, and returns
+ *     recreate   a service with `partition: quorum` is removed and applied again during a partition
+ *
+ * Only one host at a time loses its data or resigns, so a majority of the voters always keeps its data. The operator
+ * also applies jobs. churn_check.h and churn_clients.h list what must hold. After healing, every host must be a voter.
+ */
+#include "sim/plan.h"
+
+#define CHURN_ROUTE   (1ull << 61)
+#define CHURN_SERVICE "s1" /* names that have `partition: quorum` in sim_leases.h */
+#define CHURN_JOB     "s2"
+
+struct churn;
+
+struct churn *churn_new(struct site_world *w, struct plan *plan);
+void churn_free(struct churn *c); /* may be given NULL */
+
+/* False: the fault is none of those above, and is left to plan_begin(). */
+bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us);
+/* SIM_CHURN and SIM_CLIENT. */
+void churn_item(struct churn *c, const struct sim_item *item);
+void churn_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time now_us);
+/* After each step of a host, before its effects are executed. */
+void churn_step(struct churn *c, uint32_t host, const struct effects *effects, kith_time now_us);
+
+void churn_heal(struct churn *c, kith_time now_us);
+/* False: *why says what is still missing. */
+bool churn_is_over(const struct churn *c, struct buf *why);
+/* After convergence. */
+void churn_final(struct churn *c, kith_time now_us);
+
+#endif
