@@ -51,6 +51,7 @@ def check(root: str) -> list[str]:
     for path in of["py"]:  # one at a time: scripts in different folders may have one name
         if not path.startswith("test/"):
             problems += complaints(root, MYPY, [path])
+    problems += complaints(root, MYPY, [path for path in of["py"] if path.startswith("test/chaos/")])  # a program, not a test
     return problems
 
 

@@ -1,0 +1,1 @@
+"""Every module here is imported by run.py, which registers its workloads."""
