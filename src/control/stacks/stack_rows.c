@@ -62,7 +62,7 @@ void stack_row_delete(struct context *c, struct turn *t, enum stack_row_kind kin
 struct stack_names stack_owned(const struct state *state, enum stack_row_kind kind,
                                struct bytes stack, struct arena *mem)
 {
-    struct bytes prefix = key_of(kind, (struct bytes){0}, mem);
+    struct bytes prefix = key_of(kind, bytes_str(""), mem);
     struct stack_names ret = {0};
     struct buf found = {0};
 
