@@ -92,7 +92,7 @@ void resolv_conf_write(struct buf *out, const struct network_start *network, str
                 host_text);
     /* Three attempts bridge a restart of kithd. The host's options do not apply to its DNS server. */
     write_words(out, "options", own ? "timeout:2 attempts:3" : "", network->dns_options,
-                network->dns_options_n, own ? (struct bytes){0} : host_text);
+                network->dns_options_n, bytes_of(host_text.data, own ? 0 : host_text.len));
 }
 
 int resolv_conf_follow(const char *data, bool create)

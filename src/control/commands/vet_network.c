@@ -84,7 +84,7 @@ static bool vet_words(const struct bytes *words, uint32_t n, const char *what, s
             uint8_t c = words[k].data[j];
 
             good = good && ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                            (c >= '0' && c <= '9') || memchr("-_.:", c, 4));
+                            (c >= '0' && c <= '9') || (c && strchr("-_.:", c)));
         }
         if (!good)
             return refuse(

@@ -58,10 +58,14 @@ static int run(char *const argv[], struct bytes input, struct buf *output)
         buf_str(output, strerror(errno));
     else
         status = wait_for(&child.process);
-    ssize_t got;
+    for (off_t at = 0; out >= 0 && at < OUTPUT_MAX;) {
+        ssize_t got = pread(out, some, sizeof some, at);
 
-    for (off_t at = 0; at < OUTPUT_MAX && (got = pread(out, some, sizeof some, at)) > 0; at += got)
+        if (got <= 0)
+            break;
         buf_append(output, some, (size_t)got);
+        at += got;
+    }
     if (in >= 0)
         close(in);
     if (out >= 0)

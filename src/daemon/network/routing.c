@@ -159,7 +159,7 @@ static void find_closed(struct routing *r)
 
     if (links == NULL)
         return;
-    while (links[n].if_name != NULL && n < NETWORK_SETUP_CLOSED_MAX_ITEMS)
+    while (n < NETWORK_SETUP_CLOSED_MAX_ITEMS && links[n].if_name != NULL)
         n++;
     struct bytes *closed = arena_array(&r->mem, n, sizeof *closed);
 
