@@ -37,14 +37,14 @@ static int load(struct kith *k, struct deploying *d)
     return compose_report(&d->c, NOT_DEPLOYED);
 }
 
-static struct image_facts *find_image(const struct image_facts *images, uint32_t count,
-                                      struct bytes reference)
+/* Its index; `count` if it is absent. */
+static uint32_t find_image(const struct image_facts *images, uint32_t count, struct bytes reference)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        if (bytes_equal(images[i].reference, reference))
-            return (struct image_facts *)(uintptr_t)&images[i];
-    }
-    return NULL;
+    uint32_t i = 0;
+
+    while (i < count && !bytes_equal(images[i].reference, reference))
+        i++;
+    return i;
 }
 
 /* A tag keeps the digest of the last deploy, as `docker compose up` keeps the image that it has. A layout is local, so
@@ -58,15 +58,16 @@ static int resolve_images(struct kith *k, struct deploying *d, const struct stac
 
     for (uint32_t i = 0; i < d->services.count; i++) {
         struct bytes reference = d->services.specs[i].container.image;
-        const struct image_facts *known = find_image(stack->images, stack->images_n, reference);
-        struct image_facts *image = find_image(images, count, reference);
+        uint32_t known = find_image(stack->images, stack->images_n, reference);
+        uint32_t at = find_image(images, count, reference);
 
-        if (!image && known)
-            wire_copy(&d->mem, &image_facts_struct, image = &images[count++], known);
-        if (!image || !known || args_has(&k->args, FLAG_PULL) ||
+        if (known == stack->images_n || args_has(&k->args, FLAG_PULL) ||
             tree_is(services->items[i], "pull_policy", "always") ||
             bytes_starts(reference, bytes_str("oci:")))
-            *(image ? image : &images[count++]) = (struct image_facts){.reference = reference};
+            images[at] = (struct image_facts){.reference = reference};
+        else if (at == count)
+            wire_copy(&d->mem, &image_facts_struct, &images[at], &stack->images[known]);
+        count += at == count;
     }
     bool resolved = image_inspect(images, count, INSPECT_TIMEOUT_S, &d->mem, &why);
 

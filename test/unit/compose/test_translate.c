@@ -1,7 +1,9 @@
 #include "compose/translate.h"
 
 #include "base/stack_names.h"
+#include "compose/flat.h"
 #include "compose/key_table.h"
+#include "compose/model_json.h"
 #include "loading.h"
 
 #include <signal.h>
@@ -284,6 +286,79 @@ static void every_scalar_key_changes_the_service_or_is_reported(void **state)
     arena_deinit(&mem);
 }
 
+static unsigned projects_accepted;
+
+static void survive(const char *text)
+{
+    struct flat_services flat;
+    struct buf out = {0};
+
+    loading_end(&l);
+    if (!loading_begin(&l, text))
+        return;
+    json_decref(compose_model_json(&l.project, &l.mem));
+    if (compose_translate(&result, &l.c, &l.project, &(struct translate_options){0})) {
+        service_spec_encode(&out, result.specs); /* asserts the bounds */
+        bundle_encode(&out, result.bundles);
+        projects_accepted++;
+    }
+    (void)compose_flatten(&flat, &l.c, &l.project, NULL, 0);
+    buf_deinit(&out);
+}
+
+/* Puts each unusual value under each key of the table, between `before` and `after`. */
+static void try_values(const struct compose_key *keys, const char *before, const char *after,
+                       struct arena *mem)
+{
+    static const char *const values[] = {
+        "null",         "''",      "0",        "-1",       "1e99",       "9223372036854775807",
+        "true",         "a",       "':'",      "'/'",      "'-1s'",      "[]",
+        "[null]",       "['']",    "[[a]]",    "[a, 1]",   "[{}]",       "{}",
+        "{a: null}",    "{a: {}}", "{a: [b]}", "!reset a", "[!reset a]", "{a: !reset b}",
+        "!override [a]"};
+
+    for (const struct compose_key *key = keys; key->name; key++) {
+        const char *open = key->type == COMPOSE_OBJECTS ? "[{"
+                           : key->type == COMPOSE_NAMED ? "{a: {"
+                                                        : "{";
+        const char *close = key->type == COMPOSE_OBJECTS ? "}]"
+                            : key->type == COMPOSE_NAMED ? "}}"
+                                                         : "}";
+
+        for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++)
+            survive(arena_printf(mem, "%s%s: %s %s", before, key->name, values[i], after));
+        if (key->keys)
+            try_values(key->keys, arena_printf(mem, "%s%s: %s", before, key->name, open),
+                       arena_printf(mem, "%s%s", close, after), mem);
+    }
+}
+
+/* The second document is merged into a valid project, so most values get as far as the translation. */
+static void no_value_under_any_key_crashes(void **state)
+{
+    static const char valid[] =
+        "services: {a: {image: a, networks: [a], volumes: ['a:/v'], secrets: [a], configs: [a]}}\n"
+        "networks: {a: }\nvolumes: {a: }\nsecrets: {a: {file: a.conf}}\nconfigs: {a: {content: a}}\n---\n";
+    const struct compose_key *service = compose_key_find(&compose_file_key, "services");
+    static const char *const items[][2] = {{"volumes", "type: bind, target: /t, source: ./data"},
+                                           {"volumes", "type: tmpfs, target: /t"},
+                                           {"volumes", "type: volume, target: /t"},
+                                           {"ports", "target: 1"},
+                                           {"secrets", "source: a"},
+                                           {"devices", "source: /dev/null"}};
+    struct arena mem = {0};
+
+    (void)state;
+    try_values(compose_file_key.keys, arena_printf(&mem, "%s{", valid), "}", &mem);
+    for (size_t i = 0; i < sizeof(items) / sizeof(*items); i++)
+        try_values(compose_key_find(service, items[i][0])->keys,
+                   arena_printf(&mem, "%s{services: {a: {%s: [{<<: {%s}, ", valid, items[i][0],
+                                items[i][1]),
+                   "}]}}}", &mem);
+    assert_true(projects_accepted > 1000);
+    arena_deinit(&mem);
+}
+
 static void long_names_stay_apart(void **state)
 {
     (void)state;
@@ -305,6 +380,7 @@ int main(void)
         cmocka_unit_test(restart_policies_are_dockers),
         cmocka_unit_test(refusals_name_the_key_and_can_be_ignored),
         cmocka_unit_test(every_scalar_key_changes_the_service_or_is_reported),
+        cmocka_unit_test(no_value_under_any_key_crashes),
         cmocka_unit_test(long_names_stay_apart),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
