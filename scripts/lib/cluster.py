@@ -156,6 +156,7 @@ class Cluster:
         os.chmod(self.folder, 0o755)  # services may run as another user
         self.operator = os.path.join(self.folder, "operator")
         self.tokens = {}
+        self.founded = False
         self.peers = [Peer(self, n) for n in range(1, peers + 1)]
 
     def __enter__(self):
@@ -242,6 +243,10 @@ class Cluster:
             return True
 
         wait("%d peers see each other alive" % len(peers), look, seconds)
+        if self.secure and not self.founded and set(self.seeds()) <= {p.addr for p in peers}:
+            # The founder creates the first voter set a moment after its last seed has joined.
+            wait("the first voter set", lambda: all(p.ask("info")["counters"].get("keys.voters_there", 1) for p in peers), seconds)
+            self.founded = True
 
     def wait_restarted(self, seconds, before):
         """Every peer sees all alive, each as it was started after `before` (incarnations()) was taken."""
