@@ -186,11 +186,28 @@ void renewals_receive_answer(struct key_store *store, struct context *c, const s
     }
 }
 
-static bool is_confirmed(const struct context *c, const struct renewal *one)
+static struct session_place *own_place(struct key_store *store, const struct context *c,
+                                       const struct ulid *session)
 {
-    struct quorum q = quorum_of(&c->catalog);
+    return session_places_find(&store->sessions.places, session, &c->self).own;
+}
 
-    return !q.waits && q.known > 0 && one->voters_n >= q.known - q.known / 2;
+void renewals_prove(struct key_store *store, const struct context *c, const struct ulid *session)
+{
+    struct session_place *own = own_place(store, c, session);
+
+    if (own)
+        own->proven_set = c->catalog.voters.stamp;
+}
+
+static bool is_confirmed(struct key_store *store, const struct context *c,
+                         const struct renewal *one)
+{
+    const struct session_place *own = own_place(store, c, &one->session);
+    struct quorum q = quorum_of(&c->catalog);
+    bool half_suffices = own && own->proven_set == one->set;
+
+    return !q.waits && q.known > 0 && 2 * one->voters_n + half_suffices > q.known;
 }
 
 static void ask(struct key_store *store, struct context *c, struct turn *t, struct renewal *one)
@@ -198,14 +215,13 @@ static void ask(struct key_store *store, struct context *c, struct turn *t, stru
     struct buf payload = {0};
 
     one->ask_us = t->now_us + RENEWALS_RETRY;
-    struct session_place *own =
-        session_places_find(&store->sessions.places, &one->session, &c->self).own;
+    struct session_place *own = own_place(store, c, &one->session);
 
     if (own) /* also if this host is no voter: it keeps its row for as long (orphans.c) */
         own->confirmed_us = t->now_us;
     if (confirm(store, c, t, &one->session, &c->self, one->set))
         count(one, &c->self);
-    if (is_confirmed(c, one))
+    if (is_confirmed(store, c, one))
         return;
     owners_sign(t->state);
     const struct row *row = sessions_find(store, c, t, &one->session);
@@ -251,12 +267,16 @@ static bool advance(struct key_store *store, struct context *c, struct turn *t, 
         restart(&store->renewals, c, one);
     if (own && t->now_us >= one->ask_us)
         ask(store, c, t, one);
+    bool confirmed = own && is_confirmed(store, c, one);
+
+    if (confirmed)
+        renewals_prove(store, c, &one->session);
     if (!own)
         proposer_fail_one(t, one->route, one->correlation, one->forwarded,
                           lives ? FAIL_CODE_NOT_READY : FAIL_CODE_NOT_FOUND,
                           lives ? "another host has taken the session over: try again"
                                 : "there is no such session: it has ended");
-    else if (is_confirmed(c, one))
+    else if (confirmed)
         sessions_tell(store, c, t, &in, one->forwarded, &one->session, &row);
     else if (t->now_us >= one->until_us)
         proposer_fail_one(t, one->route, one->correlation, one->forwarded, FAIL_CODE_NO_MAJORITY,

@@ -10,6 +10,9 @@
  *     confirmed first          and the release is later than the renewal. If another host let the session expire, the
  *                              voter also blocks the release until one TTL after its confirmation.
  *
+ * Half of a voter set need not overlap a majority of the set before it. So a session that is older than the set, or than
+ * this daemon, needs a majority for its first renewal.
+ *
  * Confirmations are not stored. After a restart, and when the voter set changes, a voter behaves as if it had just
  * confirmed every session. While a member is older than FEATURE_RENEWALS, renewals are local.
  */
@@ -38,6 +41,8 @@ bool renewals_are_confirmed(const struct context *c);
 /* This host has renewed a session of its own. The request is answered when the voters have confirmed it, or fails. */
 void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
                     const struct incoming *in, bool forwarded, const struct ulid *session);
+/* No earlier voter set can have released the locks of this session of its own. */
+void renewals_prove(struct key_store *store, const struct context *c, const struct ulid *session);
 /* Messages confirm_renewal and renewal_confirmed. */
 void renewals_receive_question(struct key_store *store, struct context *c, struct turn *t,
                                const struct incoming *in);

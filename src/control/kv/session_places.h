@@ -15,6 +15,7 @@ struct session_place {
     struct ulid id, node;
     uint32_t ttl_ms, moves;
     bool ended, expired, unwatched;
+    uint64_t proven_set;    /* renewals.h: no voter set before this one has released its locks */
     kith_time confirmed_us; /* renewals.h: when this voter last confirmed a renewal; 0: never */
     kith_time
         end_us; /* orphans.h: it ends then, unless it is renewed; KITH_NEVER: not by this peer */

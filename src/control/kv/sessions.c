@@ -321,6 +321,19 @@ static const char *refusal(const struct key_store *store, const struct context *
     return NULL;
 }
 
+static void tell_opened(struct key_store *store, struct context *c, struct turn *t,
+                        const struct incoming *in, const struct ulid *id,
+                        const struct session_row *row)
+{
+    struct buf key = key_of(&c->self, id);
+
+    session_places_row(&store->sessions.places,
+                       state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key)));
+    renewals_prove(store, c, id);
+    sessions_tell(store, c, t, in, /* forwarded= */ false, id, row);
+    buf_deinit(&key);
+}
+
 void sessions_open(struct key_store *store, struct context *c, struct turn *t,
                    const struct incoming *in)
 {
@@ -344,7 +357,7 @@ void sessions_open(struct key_store *store, struct context *c, struct turn *t,
     else if (sessions_write(store, c, t, &id, &request.session) != 0)
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this cannot be written now");
     else
-        sessions_tell(store, c, t, in, /* forwarded= */ false, &id, &request.session);
+        tell_opened(store, c, t, in, &id, &request.session);
     arena_deinit(&mem);
 }
 

@@ -291,7 +291,8 @@ static bool agree_on_set(struct context *c, struct turn *t, const struct keys_as
     return ret->refused || (ask->set == own->stamp && voters_have(&c->catalog, &c->self));
 }
 
-static void tell_digests(struct turn *t, struct keys_told *ret, struct arena *mem)
+static void tell_digests(const struct context *c, struct turn *t, struct keys_told *ret,
+                         struct arena *mem)
 {
     static const enum table_id tables[] = {TABLE_ID_KEY, TABLE_ID_LOCK, TABLE_ID_JOB,
                                            TABLE_ID_LEASE, TABLE_ID_DECISION};
@@ -299,6 +300,8 @@ static void tell_digests(struct turn *t, struct keys_told *ret, struct arena *me
 
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
         state_digests(t->state, tables[i], digests);
+    if (renewals_are_confirmed(c)) /* the rows that end sessions must reach the next set too */
+        state_digests(t->state, TABLE_ID_SESSION, digests);
     ret->digests = digests;
     ret->digests_n = STATE_DIGESTS;
 }
@@ -322,7 +325,7 @@ bool acceptor_ask(struct key_store *store, struct context *c, struct turn *t,
         if (!ret->refused)
             renewals_check_ending(store, c, t, ask, ret, mem);
         if (ask->level && !ret->refused)
-            tell_digests(t, ret, mem);
+            tell_digests(c, t, ret, mem);
         break;
     case KEYS_PHASE_HOLD:
         good = can_show(t, ask);

@@ -559,6 +559,24 @@ static void a_session_stays_ended_when_the_host_that_ended_it_is_forgotten(void 
     world_free(w);
 }
 
+static void half_of_a_new_voter_set_confirms_nothing(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct ulid a = open_session(w, 0, &(struct session_row){.ttl_ms = 20000, .unwatched = true});
+
+    world_join(w);
+    world_until(w, w->nodes[0].control->context.catalog.voters.n == 4, KITH_SEC);
+    world_pass(w, 100 * KITH_MS);
+    for (int proven = 0; proven < 2; proven++) {
+        w->nodes[0].cut_from[1] = w->nodes[0].cut_from[2] = true;
+        assert_int_equal(renew(w, 0, &a), proven);
+        w->nodes[0].cut_from[1] = w->nodes[0].cut_from[2] = false;
+        assert_true(renew(w, 0, &a));
+    }
+    world_free(w);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -582,6 +600,7 @@ int main(void)
         cmocka_unit_test(a_lock_outlasts_a_mistaken_expiry),
         cmocka_unit_test(a_delete_wins_over_an_earlier_write_that_it_did_not_see),
         cmocka_unit_test(a_session_stays_ended_when_the_host_that_ended_it_is_forgotten),
+        cmocka_unit_test(half_of_a_new_voter_set_confirms_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
