@@ -418,7 +418,7 @@ static enum fate look_at(struct place *place, struct locals *locals, struct cont
     case FATE_RUN:
         yield_stay(c, t, i);
         if (i->phase == PHASE_UP && (why = attaching_is_lost(locals, c, i)) != NULL)
-            lifecycle_stop(c, t, i, /* again= */ true, why);
+            lifecycle_restart_now(c, t, i, why);
         if (i->phase == PHASE_IDLE)
             run_idle(place, locals, c, t, i, at_us);
         else if (i->phase == PHASE_UP && !i->run_ms)

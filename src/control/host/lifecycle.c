@@ -332,6 +332,13 @@ void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool aga
         tell_end(t, i);
 }
 
+void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why)
+{
+    lifecycle_stop(c, t, i, /* again= */ true, why);
+    if (i->tell_us)
+        tell_end(t, i);
+}
+
 void lifecycle_leave(struct context *c, struct turn *t, struct local *i, const char *why)
 {
     lifecycle_stop(c, t, i, /* again= */ false, why);

@@ -35,6 +35,8 @@ void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool aga
                     const char *why);
 /* The same for one that nobody wants. */
 void lifecycle_leave(struct context *c, struct turn *t, struct local *i, const char *why);
+/* Without the wait for its callers, in which a restart can be cancelled. */
+void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why);
 /* Somebody wants it: it goes on if it leaves, and its process has not heard of it yet. */
 void lifecycle_keep(struct context *c, struct turn *t, struct local *i);
 /* It runs, and was told to end by a former daemon. */

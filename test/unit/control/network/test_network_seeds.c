@@ -500,7 +500,7 @@ static void play(uint64_t seed)
 
 static void stacks_stay_apart_and_addresses_end_unique(void **state)
 {
-    uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 20);
+    uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 30);
 
     (void)state;
     for (uint64_t k = 0; k < count; k++)
