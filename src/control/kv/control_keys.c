@@ -445,7 +445,10 @@ static void to_keeper(struct key_store *store, struct context *c, struct turn *t
     name_sessions(store, c, t, request, mem);
     name_stamps(t, request, mem);
     change_keys_encode(&payload, request);
-    if (!control_keys_keeper(c, &node) || ulid_equal(&node, &c->self))
+    /* Only the founder can name the seeds that the cluster waits for. */
+    bool founding = voters_stage(&c->catalog) == FIRST_START_WAITS && t->first_start->founder;
+
+    if (founding || !control_keys_keeper(c, &node) || ulid_equal(&node, &c->self))
         proposer_take(store, c, t, in, /* forwarded= */ false, buf_bytes(&payload));
     else
         forwarding_send(store, c, t, in, &node, WIRE_CHANGE_KEYS, buf_bytes(&payload));
