@@ -771,6 +771,136 @@ paths:
             X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
         '304': {description: It still is.}
         default: {$ref: '#/components/responses/Error'}
+  /volumes:
+    get:
+      operationId: volumes
+      tags: [services]
+      summary: All named volumes.
+      parameters:
+      - {$ref: '#/components/parameters/limit'}
+      - {$ref: '#/components/parameters/cursor'}
+      - {$ref: '#/components/parameters/fields'}
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Volume'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
+        '304': {description: It has not changed.}
+        default: {$ref: '#/components/responses/Error'}
+  /volumes/{volume}:
+    parameters:
+    - {name: volume, in: path, required: true, description: its name, schema: {type: string}}
+    get:
+      operationId: volume
+      tags: [services]
+      summary: One named volume.
+      parameters:
+      - {$ref: '#/components/parameters/fields'}
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Volume'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
+        '304': {description: It has not changed.}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: createVolume
+      tags: [services]
+      summary: Create an empty volume.
+      parameters:
+      - {name: host, in: query, description: 'name or id; default: Kith chooses', schema: {type: string}}
+      - {name: stack, in: query, description: the stack that owns it, schema: {type: string}}
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: A majority has decided it. The hosts carry it out afterwards.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+    delete:
+      operationId: removeVolume
+      tags: [services]
+      summary: Delete a volume that no service mounts, with its files.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: A majority has decided it. The hosts carry it out afterwards.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /volumes/{volume}/move:
+    parameters:
+    - {name: volume, in: path, required: true, description: its name, schema: {type: string}}
+    post:
+      operationId: moveVolume
+      tags: [services]
+      summary: Move a volume and everything that mounts it to another host.
+      parameters:
+      - {name: host, in: query, description: 'name or id; default: Kith chooses', schema: {type: string}}
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: A majority has decided it. The hosts carry it out afterwards.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /volumes/{volume}/replace:
+    parameters:
+    - {name: volume, in: path, required: true, description: its name, schema: {type: string}}
+    post:
+      operationId: replaceVolume
+      tags: [services]
+      summary: Replace a volume whose host is down by an empty one.
+      parameters:
+      - {name: host, in: query, description: 'name or id; default: Kith chooses', schema: {type: string}}
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: A majority has decided it. The hosts carry it out afterwards.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /jobs:
     get:
       operationId: jobs
@@ -4222,6 +4352,21 @@ components:
           format: date-time
         can_undo: {type: boolean}
       required: [id, table, about, lost, lost_by, lost_at, held, held_by, held_at, noticed, can_undo]
+      additionalProperties: false
+    Volume:
+      type: object
+      description: A named volume.
+      properties:
+        name: {type: string}
+        id: {type: string}
+        stack: {type: string}
+        host: {type: string}
+        state: {type: string, enum: [creating, ready, copying, stopping, stopped, starting, removing, unavailable]}
+        target: {type: string, description: the host that it moves to}
+        bytes: {type: integer, description: on disk when it was last measured}
+        services: {type: array, items: {type: string}, description: those that mount it}
+        note: {type: string, description: why the last move or creation failed}
+      required: [name, id, stack, host, state, target, bytes, services, note]
       additionalProperties: false
     PublishedPort:
       type: object

@@ -55,7 +55,7 @@ RULED = "service_spec"
 RULED_AS_A_WHOLE = {"pair"}
 RULES = {
     "change": ("live", "restart", "conditional"),
-    "needs": ("none", "host", "secret", "publish", "subscribe", "stream", "function", "conditional"),
+    "needs": ("none", "host", "secret", "publish", "subscribe", "stream", "function", "volume", "conditional"),
     "names": ("nothing", "service", "service_or_tag", "variables", "host"),
 }
 

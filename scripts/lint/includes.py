@@ -17,7 +17,7 @@ LIBRARIES = {
     "gossip": {"zstd"}, "bus/rpc": {"jansson"},
     "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"},
     "compose": {"yaml", "jansson"},
-    "daemon": {"czmq", "zmq"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
+    "daemon": {"sodium", "czmq", "zmq"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
     "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium"},
     "api/consul": {"jansson"}, "api/v1": {"jansson"},

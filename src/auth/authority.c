@@ -349,6 +349,8 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_CONFLICTS:
     case WIRE_GET_DATA:
     case WIRE_GET_PORTS:
+    case WIRE_GET_VOLUMES:
+    case WIRE_GET_BLOB:
     case WIRE_GET_JOBS:
     case WIRE_GET_SESSIONS:
     case WIRE_GET_HISTORY:
@@ -407,6 +409,8 @@ static enum authority_verb verb_of(enum wire_kind kind)
         return AUTHORITY_FORWARD;
     case WIRE_APPLY:
     case WIRE_SUBMIT_BATCH:
+    case WIRE_CHANGE_VOLUME:
+    case WIRE_PUT_BLOB:
     case WIRE_EXEC:
     case WIRE_INVITE_BRIDGE: /* what leaves the cluster, and which others are believed */
     case WIRE_JOIN_BRIDGE:

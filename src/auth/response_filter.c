@@ -27,6 +27,7 @@ static const struct mesh meshes[] = {
     MESH(JOB_LIST, job_list, jobs, job_info, service, SEE, SERVICE),
     MESH(PORT_LIST, port_list, ports, port_info, service, SEE, SERVICE),
     MESH(DATA_LIST, data_list, data, data_info, service, SEE, SERVICE),
+    MESH(VOLUME_LIST, volume_list, volumes, volume_info, owner, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, nodes, node_info, name, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, edges, edge_info, from, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, edges, edge_info, to, SEE, SERVICE),
@@ -41,6 +42,16 @@ static const struct mesh meshes[] = {
     MESH(KEYS_CHANGED, keys_changed, results, key_info, key, READ, KEY),
 };
 
+static struct access_object object_of(const struct mesh *m, const uint8_t *item)
+{
+    struct bytes stack = m->answer == WIRE_VOLUME_LIST
+                             ? wire_load_bytes(item + offsetof(struct volume_info, stack))
+                             : bytes_str("");
+
+    return stack.len ? authority_one(OBJECT_KIND_STACK, stack)
+                     : authority_one(m->kind, wire_load_bytes(item + m->name_at));
+}
+
 /* Returns how many items it left out. The list is the decoder's, in an arena of ours. */
 static uint32_t sift_list(const struct authority_subject *who, const struct mesh *m,
                           uint8_t *answer)
@@ -53,8 +64,7 @@ static uint32_t sift_list(const struct authority_subject *who, const struct mesh
     for (uint32_t i = 0; i < n; i++) {
         const uint8_t *item = items + i * m->item_size;
 
-        if (may(who, m->right, authority_one(m->kind, wire_load_bytes(item + m->name_at)),
-                /* why= */ NULL))
+        if (may(who, m->right, object_of(m, item), /* why= */ NULL))
             memmove(items + kept++ * m->item_size, item, m->item_size);
     }
     memcpy(answer + m->count_at, &kept, sizeof(kept));

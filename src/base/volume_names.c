@@ -14,7 +14,7 @@ bool volume_name_ok(struct bytes name)
         if (!alphanumeric && (i == 0 || (c != '_' && c != '.' && c != '-')))
             return false;
     }
-    return name.len > 0 && name.len <= VOLUME_NAME_MAX;
+    return name.len > 0 && name.len <= VOLUME_NAME_LONGEST;
 }
 
 bool blob_digest_ok(struct bytes digest)
@@ -24,4 +24,13 @@ bool blob_digest_ok(struct bytes digest)
             return false;
     }
     return digest.len == BLOB_DIGEST_LEN;
+}
+
+struct ulid blob_lineage(struct bytes digest)
+{
+    struct ulid ret;
+
+    for (size_t i = 0; i < sizeof(ret.b); i++)
+        ret.b[i] = digest.data[i];
+    return ret;
 }

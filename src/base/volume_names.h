@@ -1,12 +1,13 @@
 #ifndef KITH_BASE_VOLUME_NAMES_H
 #define KITH_BASE_VOLUME_NAMES_H
 /* Names of volumes and digests of blobs. Both become parts of paths. */
-#include "base/bytes.h"
+#include "base/ulid.h"
 
-/* Named volumes are stored as if they were the slots of this service: runtime/storage.h. */
+/* Named volumes are stored as if they were the slots of this service: runtime/storage_layout.h. */
 #define VOLUMES_SERVICE "_volumes"
+#define BLOBS_SERVICE   "_blobs" /* likewise, with the digest as the slot */
 
-#define VOLUME_NAME_MAX 200
+#define VOLUME_NAME_LONGEST 200
 #define VOLUME_NAME_RULE                                                                           \
     "a volume's name has 1 to 200 letters, digits, _, . and -, and begins with a letter or digit"
 
@@ -16,5 +17,8 @@ bool volume_name_ok(struct bytes name);
 
 /* SHA-256 in lower case hexadecimal digits. */
 bool blob_digest_ok(struct bytes digest);
+
+/* What stands for a valid digest where data directories have a lineage. */
+struct ulid blob_lineage(struct bytes digest);
 
 #endif

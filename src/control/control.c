@@ -20,11 +20,13 @@
 #include "control/host/host.h"
 #include "control/host/lifecycle.h"
 #include "control/host/mesh_use.h"
+#include "control/host/preflight.h"
 #include "control/host/rebind.h"
 #include "control/placement/rank.h"
 #include "control/placement/trial.h"
 #include "control/requests/audit_requests.h"
 #include "control/requests/request.h"
+#include "control/storage/volume_home.h"
 
 struct control *control_new(const struct members *members)
 {
@@ -47,6 +49,7 @@ void control_free(struct control *c)
     locals_deinit(&c->locals);
     place_deinit(&c->place);
     arrivals_deinit(&c->arrivals);
+    storage_deinit(&c->storage);
     watch_deinit(&c->watch);
     registrations_deinit(&c->endpoints.registrations);
     check_ttl_deinit(&c->endpoints.roll);
@@ -188,6 +191,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     context_place(x, t);
     load_rows(c, t);
     network_start(&c->network, x, t, start);
+    storage_load(x, t);
     registrar_move(&c->endpoints, x, t);
     lookups_begin(&c->endpoints, x, t, t->now_us);
     c->store.voting.away_us = start->vote_away_us;
@@ -290,6 +294,7 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
 {
     mesh_trust_row(&c->mesh_trust, row);
     sealing_row(&c->sealing, &c->context, t, row);
+    storage_row(&c->storage, &c->context, t, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
         c->endpoints.failover.read = false;
     if (bridges_row(&c->bridges, row, t->now_us))
@@ -402,6 +407,8 @@ void control_sized(struct control *c, struct turn *t, const struct event_sized *
 
     if (i)
         disk_limit_sized(&c->context, t, i, e->bytes);
+    else
+        volume_home_sized(&c->storage.tasks, &c->context, t, e);
     c->context.dirty = true;
 }
 
@@ -454,6 +461,8 @@ void control_sample(struct control *c, struct turn *t)
 void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
     arrivals_moved(&c->arrivals, &c->context, t, e);
+    preflight_answered(&c->locals, &c->context, t, e);
+    storage_answered(&c->storage, &c->context, t, e);
     c->context.dirty = true;
 }
 

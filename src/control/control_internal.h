@@ -31,6 +31,7 @@
 #include "control/requests/mesh_report.h"
 #include "control/scaling/scaling.h"
 #include "control/secrets/sealing.h"
+#include "control/storage/storage.h"
 
 struct control {
     struct context context;
@@ -40,6 +41,7 @@ struct control {
     struct regroup regroup;
     struct locals locals;     /* what runs here */
     struct arrivals arrivals; /* slots that move here with their data */
+    struct storage storage;
     struct endpoint_set endpoints;
     struct key_store store;
     struct watch watch;

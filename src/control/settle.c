@@ -53,8 +53,11 @@ static bool decide(struct control *c, struct turn *t)
         due(x, regroup_settle(&c->place, &c->regroup, x, t));
         due(x, bus_holders_settle(&c->door.bus, x, t));
         due(x, network_settle(&c->network, &c->place.lost, &c->endpoints, x, t));
-        if (all || late || x->dirty)
+        if (all || late || x->dirty) {
             host_settle(&c->place, &c->locals, x, t, all || x->dirty);
+            storage_settle(&c->storage, &c->store, &c->place, &c->locals, x, t);
+        }
+        due(x, c->storage.at_us);
         if (x->mesh_asked)
             mesh_use_look(&c->endpoints, x, &c->locals, t->now_us);
         x->mesh_asked = false;

@@ -83,8 +83,7 @@ static void give_stream_actor(struct loop *l, const struct effect *e)
 
 static void stream(struct loop *l, const struct effect *e)
 {
-    if (e->kind == EFFECT_MOVE_DATA ||
-        (e->stream.on ? transport_let_past(l->transport, &e->stream) : l->streams != NULL))
+    if (e->stream.on ? transport_let_past(l->transport, &e->stream) : l->streams != NULL)
         give_stream_actor(l, e);
 }
 
@@ -166,6 +165,22 @@ static void finish(struct loop *l, bool again)
     l->exit_code = again ? LOOP_AGAIN : l->exit_code;
 }
 
+static void transfer(struct loop *l, const struct effect *e)
+{
+    if (e->kind == EFFECT_STREAM)
+        stream(l, e);
+    else
+        give_stream_actor(l, e);
+}
+
+static void give_writer(struct loop *l, const struct effect *e)
+{
+    if (e->kind == EFFECT_STORE)
+        store(l, e);
+    else
+        give(l->parts->writer, &l->writer, e);
+}
+
 static void execute(struct loop *l, const struct effect *e, kith_time now_us)
 {
     switch (e->kind) {
@@ -183,10 +198,8 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
         transport_admit(l->transport, &e->admit, now_us);
         break;
     case EFFECT_STORE:
-        store(l, e);
-        break;
     case EFFECT_BACKUP:
-        give(l->parts->writer, &l->writer, e);
+        give_writer(l, e);
         break;
     case EFFECT_CHECK:
         give(l->parts->checks, &l->checks, e);
@@ -230,7 +243,8 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
         break;
     case EFFECT_STREAM:
     case EFFECT_MOVE_DATA:
-        stream(l, e);
+    case EFFECT_BLOB:
+        transfer(l, e);
         break;
     case EFFECT_LOG:
         log_bytes(e->log.level, e->log.text);

@@ -79,11 +79,12 @@ kith_daemon_sources = files(
     'transfer/stream.c',
     'transfer/stream_actor.c',
     'transfer/stream_set.c',
+    'transfer/uploads.c',
 )
 kith_daemon_deps = [
     kith_audit_dep, kith_base_dep, kith_calendar_dep, kith_control_dep, kith_mesh_dep, kith_metrics_forecast_dep,
     kith_metrics_store_dep, kith_os_dep, kith_peer_dep, kith_pki_dep, kith_runtime_dep, kith_store_dep,
-    kith_view_dep, kith_wire_dep, czmq, threads, zmq,
+    kith_view_dep, kith_wire_dep, czmq, sodium, threads, zmq,
 ]
 kith_daemon = static_library(
     'kith_daemon',

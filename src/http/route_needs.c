@@ -67,6 +67,8 @@ static const struct line native[] = {
     /* The peer decides all of these. */
     FREE("/api/v1/ports"),
     FREE("/api/v1/jobs"),
+    FREE("/api/v1/volumes"),
+    FREE("/api/v1/volumes/:"),
     FREE("/api/v1/rebalance"),
     FREE("/api/v1/info"),
     FREE("/api/v1/metrics"),

@@ -419,7 +419,7 @@ int box_make(struct box *b, const char *dir, const struct run_intent *intent, in
     b->control = b->input = b->output = -1;
     b->direct = container_is_direct(&intent->container);
     s.order = (struct fetch_order){.store = arena_printf(&b->mem, "%s/images", s.data),
-                                   .reference = intent->container.image,
+                                   .reference = images_reference(&intent->container, &b->mem),
                                    .most_bytes = intent->image_bytes,
                                    .signals = signals,
                                    .tell = tell};

@@ -6,7 +6,7 @@
 #include "runner/volume.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
-#include "runtime/storage.h"
+#include "runtime/storage_layout.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -143,8 +143,7 @@ static int prepare_host(struct preparation *p, const struct mount_spec *spec,
 /* The files get the present time: the archive has none, so that its digest depends on the contents alone. */
 static int unpack(struct preparation *p, const struct mount_spec *spec, char *dir)
 {
-    char *blob = arena_printf(p->mem, "%s/" STORAGE_BLOBS "/" BYTES_FMT, p->order->data,
-                              BYTES_ARG(spec->content));
+    char *blob = storage_blob_path(p->mem, p->order->data, spec->content);
     char *incoming = arena_printf(p->mem, "%s.new", dir);
     char *argv[] = {"tar",    "--extract", "--touch",     "--numeric-owner", "--force-local",
                     "--file", blob,        "--directory", incoming,          NULL};

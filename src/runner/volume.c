@@ -3,7 +3,7 @@
 #include "runner/child.h"
 #include "runner/tool.h"
 #include "runtime/container.h"
-#include "runtime/storage.h"
+#include "runtime/storage_layout.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -11,7 +11,7 @@
 int volume_folders(const char *const **ret, const struct run_intent *intent, const char *root,
                    const struct container_user *who, struct arena *mem, char *why, size_t why_size);
 
-/* Fills an empty volume (runtime/storage.h) with what the image below `root` has at `at`. 0, or 1 with errno. */
+/* Fills an empty volume (runtime/storage_layout.h) with what the image below `root` has at `at`. 0, or 1 with errno. */
 int volume_fill(const char *volume, const char *root, const char *at, struct arena *mem);
 
 #endif

@@ -87,6 +87,18 @@ static bool hold(struct image *ret)
     return false;
 }
 
+struct bytes images_reference(const struct container_spec *spec, struct arena *mem)
+{
+    /* skopeo cannot select an image of a layout by its digest. */
+    if (!spec->digest.len || bytes_starts(spec->image, bytes_str(IMAGES_OCI)))
+        return spec->image;
+    const uint8_t *at = memrchr(spec->image.data, '@', spec->image.len);
+    int len = at ? (int)(at - spec->image.data) : (int)spec->image.len;
+
+    return bytes_str(arena_printf(mem, "%.*s@" BYTES_FMT, len, (const char *)spec->image.data,
+                                  BYTES_ARG(spec->digest)));
+}
+
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem)
 {
     char path[PATH_MAX];

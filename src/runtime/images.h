@@ -39,6 +39,9 @@ struct image {
 bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct bytes reference,
                  const char *end);
 
+/* What is fetched for a container: its image, pinned to the digest if it has one. In mem. */
+struct bytes images_reference(const struct container_spec *spec, struct arena *mem);
+
 /* False: it is not here. What the configuration points to lies in mem. */
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem);
 

@@ -16,6 +16,7 @@ kith_runtime_sources = files(
     'rundir.c',
     'runfiles.c',
     'runsecrets.c',
+    'storage_layout.c',
 )
 kith_runtime_deps = [
     kith_base_dep, kith_network_dep, kith_os_dep, kith_wire_dep,

@@ -13,6 +13,8 @@ static uint64_t size_of(const struct effect_move_data *e)
     uint64_t draw = hash64_pair(e->service, e->slot);
     uint64_t all = (LEAST_BYTES << draw % DOUBLINGS) + (draw >> 8) % LEAST_BYTES;
 
+    if (e->pass == DATA_PASS_PROBE)
+        return 0;
     return e->pass == DATA_PASS_LIVE ? all : all / 50;
 }
 

@@ -236,7 +236,9 @@ static void execute_move(struct site *s, const struct effect_move_data *e, kith_
         sim_folders_remove(s->w->folders, s->index, e);
         return;
     }
-    while (from < s->w->sites_n && !ulid_equal(&s->w->sites[from]->node, &e->from))
+    const struct ulid *source = e->pass == DATA_PASS_PROBE ? &s->node : &e->from;
+
+    while (from < s->w->sites_n && !ulid_equal(&s->w->sites[from]->node, source))
         from++;
     moves_begin(s->w->queue, e, from < s->w->sites_n ? from : NET_NOBODY, s->index, s->run, now_us);
 }
@@ -346,6 +348,7 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_LOOKUP: /* no applications there */
     case EFFECT_MESH_TRUST:
     case EFFECT_DISCARD: /* simulated processes have no writable layer */
+    case EFFECT_BLOB:    /* simulated clients upload none */
     case EFFECT_NETWORK:
     case EFFECT_MESH_RELAY:
     case EFFECT_KEYS:

@@ -76,19 +76,20 @@ void container_read_args(struct schema_context *c, const struct schema_key *key,
 
 /* ---- volumes ---- */
 
-struct volume { /* as it is written */
+struct volume_entry { /* as it is written */
     struct bytes data, host, at;
     bool read_only;
 };
 
 static const struct schema_key volume_keys[] = {
-    {"data", "data: /var/lib/x", SCHEMA_TEXT, .offset = offsetof(struct volume, data), .min = 1,
-     .max = VOLUME_SPEC_AT_MAX},
-    {"host", "host: /srv/x", SCHEMA_TEXT, .offset = offsetof(struct volume, host), .min = 1,
+    {"data", "data: /var/lib/x", SCHEMA_TEXT, .offset = offsetof(struct volume_entry, data),
+     .min = 1, .max = VOLUME_SPEC_AT_MAX},
+    {"host", "host: /srv/x", SCHEMA_TEXT, .offset = offsetof(struct volume_entry, host), .min = 1,
      .max = VOLUME_SPEC_HOST_MAX},
-    {"at", "at: /srv", SCHEMA_TEXT, .offset = offsetof(struct volume, at), .min = 1,
+    {"at", "at: /srv", SCHEMA_TEXT, .offset = offsetof(struct volume_entry, at), .min = 1,
      .max = VOLUME_SPEC_AT_MAX},
-    {"read_only", "read_only: true", SCHEMA_BOOL, .offset = offsetof(struct volume, read_only)},
+    {"read_only", "read_only: true", SCHEMA_BOOL,
+     .offset = offsetof(struct volume_entry, read_only)},
 };
 static const struct schema volume_schema = {"a volume", "volumes.", volume_keys,
                                             SCHEMA_COUNT(volume_keys)};
@@ -106,7 +107,7 @@ static bool leads_up(struct bytes path)
 static void read_volume(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node, struct volume_spec *ret)
 {
-    struct volume v = {0};
+    struct volume_entry v = {0};
 
     if (!schema_expect(c, key, node, YAML_MAP))
         return;

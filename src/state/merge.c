@@ -11,6 +11,7 @@
 #include "wire/gen/rotation.h"
 #include "wire/gen/secret.h"
 #include "wire/gen/stack.h"
+#include "wire/gen/volume.h"
 
 #include <assert.h>
 #include <string.h>
@@ -46,6 +47,7 @@ static const struct table_law laws[] = {
     [TABLE_ID_LOCK] = {&lock_row_struct, RULE_STAMP, false, 1, KEY_OP_KEY_MAX},
     [TABLE_ID_SESSION] = {&session_row_struct, RULE_OWN, false, 32, 32},
     [TABLE_ID_MAINTENANCE] = {&maintenance_row_struct, RULE_OWN, false, 32, 32},
+    [TABLE_ID_STORED] = {&stored_row_struct, RULE_OWN, false, 32, 80},
     [TABLE_ID_DATA] = {&data_row_struct, RULE_OWN, false, 32, 32},
     [TABLE_ID_MESH_AUTHORITY] = {&mesh_authority_row_struct, RULE_OWN, false, 16, 16},
     [TABLE_ID_VERSION] = {&version_row_struct, RULE_STAMP, false, 32, 32},

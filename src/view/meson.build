@@ -16,6 +16,7 @@ kith_view = static_library(
         'heal_fields.c',
         'job_fields.c',
         'port_fields.c',
+    'volume_fields.c',
         'reply_fields.c',
         'rfc3339.c',
         'safe.c',

@@ -16,6 +16,7 @@
 #include "view/service_fields.h"
 #include "view/session_fields.h"
 #include "view/stack_fields.h"
+#include "view/volume_fields.h"
 #include "wire/gen/alert.h"
 #include "wire/gen/client.h"
 #include "wire/gen/key.h"
@@ -395,6 +396,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_STACK_LIST, .list = "stacks", .columns = &stack_columns},
     {.kind = WIRE_DEPLOY_PLAN, .list = "steps", .columns = &plan_step_columns},
     {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
+    {.kind = WIRE_VOLUME_LIST, .list = "volumes", .columns = &volume_columns},
     {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},
     {.kind = WIRE_FLAG_LIST, .list = "flags", .columns = &flag_columns},
     {.kind = WIRE_PORT_LIST, .list = "ports", .columns = &port_columns},

@@ -48,8 +48,9 @@ enum effect_kind {
     EFFECT_BACKUP,     /* write what is stored into a file: EVENT_BACKED_UP answers */
     EFFECT_STREAM,     /* a member may have a byte stream to this host; or may have none any more */
     EFFECT_DISCARD,    /* the instance `clean` has left this host: its writable layer is removed */
-    EFFECT_MOVE_DATA,  /* bring a service's data folder here: EVENT_DATA_MOVED answers */
-    EFFECT_GATEWAY,    /* gateways of other clusters may connect, or no longer */
+    EFFECT_BLOB,
+    EFFECT_MOVE_DATA, /* bring a service's data folder here: EVENT_DATA_MOVED answers */
+    EFFECT_GATEWAY,   /* gateways of other clusters may connect, or no longer */
     EFFECT_EXIT, /* the daemon ends now; instances that still run are left running. Or it starts once more */
 };
 
@@ -391,7 +392,9 @@ enum data_pass {
     DATA_PASS_LIVE, /* the service may still write there */
     DATA_PASS_LAST, /* it does not: afterwards the folder stands where EFFECT_START looks for it */
     DATA_PASS_GIVE_UP, /* nobody wants it any more: what was brought is removed. No answer */
-    DATA_PASS_REMOVE, /* what this host has of `data`, in its place or aside, is removed. No answer */
+    DATA_PASS_REMOVE, /* what this host has of `data`, in its place or aside, is removed. Answered if `number` is set */
+    DATA_PASS_CREATE, /* a new volume, filled from the blob `seed` if there is one */
+    DATA_PASS_PROBE, /* nothing is copied: checks that this host could start `probe`, and fetches its image */
 };
 
 struct effect_move_data {
@@ -404,6 +407,20 @@ struct effect_move_data {
     struct bytes uri; /* of its bulk ROUTER */
     uint64_t rate;    /* bytes a second at most; 0: as this daemon was told (--stream-rate) */
     struct ulid data; /* its lineage */
+    bool numeric_ids; /* owners are copied as numbers, which the other host has to understand */
+    bool keep_times;  /* DATA_PASS_CREATE: the files keep the times that the seed has */
+    struct bytes seed;
+    struct bytes
+        probe; /* an encoded run_intent with argv, user, container and artifact; empty: it only answers */
+};
+
+/* The next part of a blob that a client uploads. EVENT_DATA_MOVED answers, for the last part once it is on disk. */
+struct effect_blob {
+    uint64_t number; /* repeated in the answer */
+    uint64_t upload; /* the same for all parts */
+    struct bytes digest;
+    uint64_t size, offset;
+    struct bytes data;
 };
 
 struct effect_log {
@@ -446,6 +463,7 @@ struct effect {
         struct effect_backup backup;
         struct effect_stream stream;
         struct effect_move_data move_data;
+        struct effect_blob blob;
         struct effect_log log;
         struct effect_ring
             gateway; /* keys of this cluster's gateways; all zero: none is needed here */

@@ -304,12 +304,10 @@ static const struct wire_field effect_stream_fields[] = {
 TABLE(effect_stream);
 
 static const struct wire_enum_value data_pass_values[] = {
-    {DATA_PASS_LIVE, "live"},
-    {DATA_PASS_LAST, "last"},
-    {DATA_PASS_GIVE_UP, "give-up"},
-    {DATA_PASS_REMOVE, "remove"},
+    {DATA_PASS_LIVE, "live"},     {DATA_PASS_LAST, "last"},     {DATA_PASS_GIVE_UP, "give-up"},
+    {DATA_PASS_REMOVE, "remove"}, {DATA_PASS_CREATE, "create"}, {DATA_PASS_PROBE, "probe"},
 };
-static const struct wire_enum data_pass_enum = {"data_pass", data_pass_values, 4};
+static const struct wire_enum data_pass_enum = {"data_pass", data_pass_values, 6};
 
 static const struct wire_field effect_move_data_fields[] = {
     TABLE_FIELD(effect_move_data, 1, number, U64),
@@ -322,8 +320,22 @@ static const struct wire_field effect_move_data_fields[] = {
     TABLE_FIELD(effect_move_data, 8, rate, U64),
     TABLE_FIELD(effect_move_data, 9, cluster, ULID),
     TABLE_FIELD(effect_move_data, 10, data, ULID),
+    TABLE_FIELD(effect_move_data, 11, numeric_ids, BOOL),
+    TABLE_FIELD(effect_move_data, 12, keep_times, BOOL),
+    TABLE_FIELD(effect_move_data, 13, seed, STR),
+    TABLE_FIELD(effect_move_data, 14, probe, BYTES, .secret = true),
 };
 TABLE(effect_move_data);
+
+static const struct wire_field effect_blob_fields[] = {
+    TABLE_FIELD(effect_blob, 1, number, U64),
+    TABLE_FIELD(effect_blob, 2, upload, U64),
+    TABLE_FIELD(effect_blob, 3, digest, STR),
+    TABLE_FIELD(effect_blob, 4, size, U64),
+    TABLE_FIELD(effect_blob, 5, offset, U64),
+    TABLE_FIELD(effect_blob, 6, data, BYTES, .secret = true),
+};
+TABLE(effect_blob);
 
 static const struct wire_enum_value log_level_values[] = {
     {LOG_DEBUG_, "debug"},
@@ -392,6 +404,7 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_COUNT] = {"count", &nothing_table},
     [EFFECT_BACKUP] = {"backup", &effect_backup_table},
     [EFFECT_STREAM] = {"stream", &effect_stream_table},
+    [EFFECT_BLOB] = {"blob", &effect_blob_table},
     [EFFECT_MOVE_DATA] = {"move-data", &effect_move_data_table},
     [EFFECT_GATEWAY] = {"gateway", &effect_ring_table},
     [EFFECT_EXIT] = {"exit", &effect_exit_table},

@@ -66,6 +66,7 @@ struct wire_rule {
         WIRE_NEEDS_SUBSCRIBE, /* `read` on the topics that it matches */
         WIRE_NEEDS_STREAM,    /* `read` on the stream that it names */
         WIRE_NEEDS_FUNCTION,  /* `write` on the topic that it names */
+        WIRE_NEEDS_VOLUME,    /* `run` on the owner of the volume that it names */
         WIRE_NEEDS_CONDITIONAL,
     } needs;
     /* What its text refers to. Of a pair, this is about the value. */

@@ -19,5 +19,6 @@
 #include "wire/gen/stream.h"
 #include "wire/gen/topic.h"
 #include "wire/gen/trust.h"
+#include "wire/gen/volume.h"
 
 #endif

@@ -22,6 +22,7 @@ kith_api_v1_sources = files(
     'stacks.c',
     'targets.c',
     'verbs.c',
+    'volumes.c',
 )
 kith_api_v1_deps = [
     kith_auth_dep, kith_base_dep, kith_client_dep, kith_flags_dep, kith_http_dep, kith_os_dep, kith_spec_dep,

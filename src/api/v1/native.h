@@ -77,6 +77,14 @@ void native_drop_issuer(struct exchange *x);
 void native_ways_in(struct exchange *x);
 void native_login(struct exchange *x);
 
+/* Named volumes: volumes.c. */
+void native_volumes(struct exchange *x);
+void native_volume(struct exchange *x);
+void native_create_volume(struct exchange *x);
+void native_move_volume(struct exchange *x);
+void native_replace_volume(struct exchange *x);
+void native_remove_volume(struct exchange *x);
+
 /* Batches, references and the registry. */
 void native_batch(struct exchange *x); /* a file, as `kith batch` takes it */
 void native_undo_command(struct exchange *x);

@@ -8,6 +8,7 @@
  *     kith-run call BOX PROGRAM...          runs a program in a container, see runner/call.h
  *     kith-run measure FOLDER...            says how large folders are, see runner/measure.h
  *     kith-run clean DATA                   makes room on a full disk, see runner/clean.h
+ *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see runner/probe.h
  *     kith-run rsh HOST COMMAND...          is rsync's remote shell, see runner/rsh.h
  *
  * The process is its only child; whatever that starts and leaves behind is adopted (subreaper), so
@@ -31,6 +32,7 @@
 #include "runner/lease.h"
 #include "runner/measure.h"
 #include "runner/network.h"
+#include "runner/probe.h"
 #include "runner/reload.h"
 #include "runner/rsh.h"
 #include "runner/secrets.h"
@@ -477,6 +479,8 @@ int main(int argc, char **argv)
         return measure_run(argv + 2);
     if (argc == 3 && strcmp(argv[1], "clean") == 0)
         return clean_run(argv[2]);
+    if (argc == 4 && strcmp(argv[1], "probe") == 0)
+        return probe_run(argv[2], argv[3]);
     if (argc >= 3 && strcmp(argv[1], "rsh") == 0)
         return rsh_run(argv + 2);
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
@@ -489,6 +493,7 @@ int main(int argc, char **argv)
               "       kith-run call BOX PROGRAM [ARGUMENT]...\n"
               "       kith-run measure FOLDER...\n"
               "       kith-run clean DATA\n"
+              "       kith-run probe DATA IMAGE_BYTES\n"
               "       kith-run rsh HOST COMMAND...\n"
               "Runs one process for kithd, which calls it; there is no reason to do so by hand.\n",
               stderr);

@@ -5,6 +5,7 @@
 #include "cmd/kith/digests.h"
 #include "cmd/kith/files.h"
 #include "cmd/kith/object.h"
+#include "cmd/kith/upload.h"
 #include "cmd/kith/wait.h"
 
 #include <stdlib.h>
@@ -162,6 +163,8 @@ static int apply(struct kith *k, const struct service_file *file, kith_time dead
 
     if (status == KITH_DONE)
         status = check_functions(k, file);
+    if (status == KITH_DONE)
+        status = upload_finish(k);
 
     if (status == KITH_DONE &&
         !args_has(&k->args, FLAG_WAIT)) /* else it is told while that is waited for */

@@ -54,6 +54,8 @@ enum flag_id {
     FLAG_REMOVE,
     FLAG_BIND,
     FLAG_EMPTY,
+    FLAG_HOST,
+    FLAG_FROM_DOCKER,
     FLAG_LOSE,
     FLAG_APPLY,
     FLAG_FILE,

@@ -4,6 +4,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/files.h"
 #include "cmd/kith/relative_paths.h"
+#include "cmd/kith/upload.h"
 #include "cmd/kith/wait.h"
 #include "spec/batch_file.h"
 
@@ -152,8 +153,8 @@ int batch_submit_one(struct kith *k, struct batch_step step, const struct ulid *
 
 /* ---- a file ---- */
 
-static int read_services(struct batch_step *step, struct bytes name, const char *beside,
-                         struct arena *mem)
+static int read_services(struct kith *k, struct batch_step *step, struct bytes name,
+                         const char *beside, struct arena *mem)
 {
     const char *slash = strrchr(beside, '/');
     int folder = name.len && name.data[0] != '/' && slash ? (int)(slash + 1 - beside) : 0;
@@ -166,6 +167,8 @@ static int read_services(struct batch_step *step, struct bytes name, const char 
             ": nothing was done");
     else
         beside_resolve(&file, beside, mem);
+    if (status == KITH_DONE)
+        status = upload_service_file(k, &file, mem);
     step->specs = file.specs;
     step->specs_n = file.count;
     return status;
@@ -181,11 +184,13 @@ int kith_batch(struct kith *k)
 
     for (uint32_t i = 0; status == KITH_DONE && i < file.batch.steps_n; i++) {
         if (!file.steps[i].change)
-            status = read_services(&file.steps[i], file.paths[i], path, &mem);
+            status = read_services(k, &file.steps[i], file.paths[i], path, &mem);
     }
     file.batch.id = ask_fresh_id();
     if (status == KITH_DONE)
         status = ask_ack(k, &file.batch.ack);
+    if (status == KITH_DONE)
+        status = upload_finish(k);
     if (status == KITH_DONE)
         status = ask_and_show(k, WIRE_SUBMIT_BATCH, &file.batch, WIRE_CHANGED, VIEW_ONE);
     if (status == KITH_DONE && args_has(&k->args, FLAG_WAIT) &&

@@ -4,6 +4,7 @@
 #include "cmd/kith/deploy_wait.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/stacks.h"
+#include "cmd/kith/upload.h"
 #include "compose/origin.h"
 #include "compose/translate.h"
 #include "image/image_inspect.h"
@@ -90,9 +91,11 @@ static int prepare(struct kith *k, struct deploying *d)
     (void)compose_translate(&d->services, &d->c, &d->project, &d->options);
     if (compose_report(&d->c, NOT_DEPLOYED))
         return KITH_FAILED;
-    if (d->services.local)
-        return kith_failed("files of the project cannot be shipped yet: %s",
-                           d->services.local->path);
+    for (const struct local_mount *m = d->services.local; m; m = m->next) {
+        if (upload_mount(k, m->mount, m->path,
+                         &(struct service_spec){.name = name, .stack.name = name}) != KITH_DONE)
+            return KITH_FAILED;
+    }
     struct bytes *inactive = arena_array(&d->mem, d->project.inactive->count, sizeof(*inactive));
 
     for (uint32_t i = 0; i < d->project.inactive->count; i++)
@@ -158,6 +161,8 @@ static int commit(struct kith *k, const struct deploying *d)
                             .deployment = &d->deployment};
     int status = ask_ack(k, &request.ack);
 
+    if (status == KITH_DONE)
+        status = upload_finish(k);
     if (status || !ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_tell("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);

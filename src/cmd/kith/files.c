@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith/relative_paths.h"
+#include "cmd/kith/upload.h"
 #include "os/file.h"
 #include "spec/encoding.h"
 #include "spec/spec_load.h"
@@ -174,7 +175,7 @@ int files_read(struct kith *k, struct service_file *ret, struct arena *mem, cons
         status = join(&f, all, ret, then);
     if (status == KITH_DONE)
         look_at_zones(ret, mem);
-    return status;
+    return status == KITH_DONE ? upload_service_file(k, ret, mem) : status;
 }
 
 /* ---- other files ---- */

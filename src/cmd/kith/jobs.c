@@ -3,6 +3,7 @@
 #include "cmd/kith/files.h"
 #include "cmd/kith/logs.h"
 #include "cmd/kith/one_off.h"
+#include "cmd/kith/upload.h"
 #include "view/job_fields.h"
 
 #include <string.h>
@@ -113,6 +114,8 @@ static int apply(struct kith *k, struct arena *mem, struct bytes *ret_service)
     struct service_file file;
     int status = files_read(k, &file, mem, ": nothing of it was applied");
 
+    if (status == KITH_DONE)
+        status = upload_finish(k);
     if (status)
         return status;
     if (file.count != 1)

@@ -6,6 +6,7 @@
 #include "cmd/kith/help.h"
 #include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
+#include "cmd/kith/upload.h"
 #include "pki/keys.h"
 
 #include <errno.h>
@@ -109,6 +110,7 @@ int main(int argc, char **argv)
         kith_client_close(k.client);
     buf_deinit(&why);
     buf_deinit(&k.out);
+    upload_forget(&k);
     arena_deinit(&k.mem);
     return status;
 }

@@ -14,6 +14,7 @@
 #include "wire/wire.h"
 
 struct identity_told;
+struct upload;
 
 struct kith {
     const struct verb *verb;
@@ -22,6 +23,7 @@ struct kith {
     struct kith_client *client; /* opened by the first request */
     const char *token;          /* to ask with; NULL: as cmd/kith/login/login.h says */
     bool has_changed;           /* a host has accepted a command of this process */
+    struct upload *uploads;     /* cmd/kith/upload.h */
     struct buf out;             /* what kith_print() writes */
     struct arena mem;           /* of answers; a loop resets it between requests */
 };

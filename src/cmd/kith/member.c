@@ -1,6 +1,8 @@
 /* The verbs about members: join, leave, forget, voters reset. */
 #include "cmd/kith/halt.h"
 
+#include <string.h>
+
 #define DATA_TIMEOUT_MS  2000
 #define LEAVE_TIMEOUT_MS 120000
 
@@ -11,12 +13,34 @@ int kith_join(struct kith *k)
     return ask_and_show(k, WIRE_JOIN, &request, WIRE_DONE, VIEW_ONE);
 }
 
+static uint32_t say_which_volumes(struct kith *k, const char *node)
+{
+    struct ask a = ask_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, DATA_TIMEOUT_MS);
+    const struct volume_list *all =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.answer : NULL;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; all && i < all->volumes_n; i++) {
+        const struct volume_info *v = &all->volumes[i];
+
+        if (v->state == VOLUME_STATE_REMOVING ||
+            (!bytes_equal_str(v->host, node) && strcmp(ulid_text(&v->home).s, node) != 0))
+            continue;
+        count++;
+        kith_tell("the volume " BYTES_FMT
+                  " is on that host, and what mounts it waits; `kith volume move " BYTES_FMT
+                  " --empty` goes on without its data",
+                  BYTES_ARG(v->name), BYTES_ARG(v->name));
+    }
+    return count;
+}
+
 /* Slots that have their data at a member which goes wait for it. Returns how many there are. */
 static uint32_t say_what_waits(struct kith *k, const char *node)
 {
+    uint32_t waiting = say_which_volumes(k, node);
     struct ask a = ask_once(k, WIRE_GET_DATA, &(struct get_data){0}, DATA_TIMEOUT_MS);
     const struct data_list *all = a.answer;
-    uint32_t waiting = 0;
 
     if (a.result != KITH_CLIENT_OK || a.kind != WIRE_DATA_LIST)
         return 0; /* a peer of an earlier release */

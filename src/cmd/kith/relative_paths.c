@@ -41,6 +41,21 @@ static void resolve(const struct bytes **argv, uint32_t n, uint32_t at, const ch
     *argv = copy;
 }
 
+static void resolve_mounts(struct container_spec *container, const char *folder, struct arena *mem)
+{
+    struct mount_spec *mounts = arena_array(mem, container->mounts_n, sizeof(*mounts));
+
+    for (uint32_t i = 0; i < container->mounts_n; i++) {
+        mounts[i] = container->mounts[i];
+        struct bytes *path =
+            mounts[i].kind == MOUNT_KIND_CONTENT ? &mounts[i].content : &mounts[i].seed;
+
+        if (bytes_starts(*path, bytes_str(".")))
+            *path = bytes_str(arena_printf(mem, "%s/" BYTES_FMT, folder, BYTES_ARG(*path)));
+    }
+    container->mounts = mounts;
+}
+
 void beside_resolve(struct service_file *file, const char *path, struct arena *mem)
 {
     const char *folder = folder_of(path, mem);
@@ -52,6 +67,8 @@ void beside_resolve(struct service_file *file, const char *path, struct arena *m
     for (uint32_t i = 0; i < file->count; i++) {
         struct service_spec *s = &specs[i];
 
+        if (s->container.mounts_n)
+            resolve_mounts(&s->container, folder, mem);
         if (s->container.image.len > 0)
             continue; /* its programs are beside nothing here */
         resolve(&s->argv, s->argv_n, functions_program(s), folder, mem);

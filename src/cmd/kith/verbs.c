@@ -400,7 +400,7 @@ static const struct verb verbs[] = {
 
 static const struct verb_table own = {verbs, sizeof(verbs) / sizeof(*verbs)};
 static const struct verb_table *const tables[] = {&own, &verbs_of_bus, &verbs_of_stacks,
-                                                  &verbs_of_trust};
+                                                  &verbs_of_trust, &verbs_of_volumes};
 
 size_t kith_verb_count(void)
 {

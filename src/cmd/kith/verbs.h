@@ -10,6 +10,6 @@ struct verb_table {
     size_t count;
 };
 
-extern const struct verb_table verbs_of_bus, verbs_of_stacks, verbs_of_trust;
+extern const struct verb_table verbs_of_bus, verbs_of_stacks, verbs_of_trust, verbs_of_volumes;
 
 #endif

@@ -324,6 +324,7 @@ static void open_actors(struct daemon *d)
     d->streams = (struct stream_actor_config){.data = d->flags.data,
                                               .kith_run = d->kith_run,
                                               .default_user = d->flags.user,
+                                              .image_bytes = d->flags.image_bytes,
                                               .rate = d->flags.stream_rate};
     d->parts.streams = &d->streams;
     d->mender = (struct mender_config){d->flags.data, d->kith_run, d->flags.hook};

@@ -104,6 +104,25 @@ static bool reaches_host(const struct service_spec *spec, const struct spec_valu
     return true;
 }
 
+/* A caller that may run its owner may use a volume. A stack creates only those that carry its prefix, so that it cannot take the
+ * name of another stack's volume beforehand. */
+static void volume_needs(struct needs *n, struct bytes name, struct bytes own_stack)
+{
+    const struct volume *v = volumes_find(&n->control->context.catalog.volumes, name);
+    struct bytes owner =
+        v && v->stack.len ? v->stack : stack_owner(n->turn->state, STACK_VOLUME, name, &n->mem);
+    struct bytes prefix = bytes_str(arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(own_stack)));
+
+    if (owner.len)
+        NEED(RUN, STACK, owner);
+    else if (v && v->service.len)
+        NEED(RUN, SERVICE, v->service);
+    else if (!v && own_stack.len && bytes_starts(name, prefix))
+        NEED(RUN, STACK, own_stack);
+    else
+        NEED_ALL(RUN, SERVICE);
+}
+
 struct spec_permissions {
     struct needs *needs;
     const struct service_spec *spec;
@@ -137,6 +156,10 @@ static bool value_needs(void *arg, const struct spec_value *value)
     case WIRE_NEEDS_STREAM:
         NEED(READ, STREAM, *value->text);
         break;
+    case WIRE_NEEDS_VOLUME:
+        if (spec_mounts_volume(of->spec, *value->text))
+            volume_needs(n, *value->text, of->spec->stack.name);
+        break;
     case WIRE_NEEDS_FUNCTION:
         NEED(WRITE, TOPIC, *value->text);
         break;
@@ -144,11 +167,10 @@ static bool value_needs(void *arg, const struct spec_value *value)
     return true;
 }
 
-/* To use a volume or network of another stack, the caller needs that stack's grant. */
-static void shared_needs(struct needs *n, const struct service_spec *spec, enum stack_row_kind kind,
-                         struct bytes name)
+/* To use a network of another stack, the caller needs that stack's grant. */
+static void network_needs(struct needs *n, const struct service_spec *spec, struct bytes name)
 {
-    struct bytes owner = stack_owner(n->turn->state, kind, name, &n->mem);
+    struct bytes owner = stack_owner(n->turn->state, STACK_NETWORK, name, &n->mem);
     const char *own = arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(spec->stack.name));
 
     if (owner.len && !bytes_equal(owner, spec->stack.name))
@@ -172,14 +194,8 @@ static void stack_needs(struct needs *n, const struct service_spec *spec)
 
     if (!spec->stack.name.len || denied || catalog_find(&n->control->context.catalog, spec->name))
         needs_add(n, ACCESS_RIGHT_RUN, service);
-    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
-        const struct mount_spec *m = &spec->container.mounts[k];
-
-        if (m->kind == MOUNT_KIND_VOLUME)
-            shared_needs(n, spec, STACK_VOLUME, m->volume);
-    }
     for (uint32_t k = 0; k < spec->network.networks_n; k++)
-        shared_needs(n, spec, STACK_NETWORK, spec->network.networks[k].name);
+        network_needs(n, spec, spec->network.networks[k].name);
     if (spec->network.service.len &&
         catalog_find(&n->control->context.catalog, spec->network.service))
         NEED(RUN, SERVICE, spec->network.service);
@@ -354,6 +370,28 @@ static void bus_key(struct needs *n, const void *request)
         needs_add(n, r->needs[i].may, r->needs[i].on);
 }
 
+static void change_volume(struct needs *n, const void *request)
+{
+    const struct change_volume *r = request;
+
+    if (r->name.len)
+        volume_needs(n, r->name, r->stack);
+    if (r->stack.len || !r->name.len)
+        NEED(RUN, STACK, r->stack);
+}
+
+static void put_blob(struct needs *n, const void *request)
+{
+    const struct put_blob *r = request;
+
+    if (r->stack.len)
+        NEED(RUN, STACK, r->stack);
+    else if (r->service.len)
+        NEED(RUN, SERVICE, r->service);
+    else
+        NEED_ALL(RUN, SERVICE);
+}
+
 /* ---- the rest ---- */
 
 static void put_flags(struct needs *n, const void *request)
@@ -493,6 +531,10 @@ static const struct line lines[] = {
     FREE(GET_PORTS),
     FREE(GET_JOBS),
     FREE(GET_DATA),
+    FREE(GET_VOLUMES),
+    FREE(GET_BLOB),
+    BY(CHANGE_VOLUME, change_volume),
+    BY(PUT_BLOB, put_blob),
     FREE(GET_GRAPH),
 
     FREE(PING),

@@ -18,6 +18,7 @@
 #include "control/catalog/slots_due.h"
 #include "control/catalog/specs.h"
 #include "control/catalog/stalled_nodes.h"
+#include "control/catalog/volumes.h"
 #include "control/catalog/voters.h"
 #include "graph/graph.h"
 #include "state/content.h"
@@ -106,6 +107,7 @@ struct catalog {
     uint64_t
         given; /* counts up with whatever may change what hosts are to have, see tally_keep() */
     struct voters voters;
+    struct volumes volumes;
     struct bus_users bus_users;
     struct graph *graph;
     struct specs *specs;            /* that were decoded in this step */

@@ -5,6 +5,7 @@
 #include "control/commands/stay.h"
 #include "control/commands/vet_network.h"
 #include "control/commands/vet_secrets.h"
+#include "control/commands/vet_volumes.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
 #include "pki/sealed.h"
@@ -295,7 +296,8 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
     ret->request.specs = specs;
     if (!vet_apply(&c->catalog, request, ids, err) ||
         !vet_listeners(&c->catalog, t->state, request, err) ||
-        !vet_secrets(t->state, request, err) || (d && !prepare_deployment(&p, request)))
+        !vet_volumes(&c->catalog, request, err) || !vet_secrets(t->state, request, err) ||
+        (d && !prepare_deployment(&p, request)))
         return false;
     for (uint32_t k = 0; k < request->specs_n; k++) {
         specs[k] = request->specs[k];

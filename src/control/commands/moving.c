@@ -3,6 +3,7 @@
 #include "control/alerts/alert_rows.h"
 #include "control/commands/stay.h"
 #include "control/control_internal.h"
+#include "control/host/handing.h"
 #include "control/placement/hold.h"
 #include "state/resting.h"
 #include "wire/gen/heal.h"
@@ -47,10 +48,15 @@ static bool find_slot(struct draft *r, const struct change *request, struct move
         m->service->job ? 1 : service_wanted(&r->control->context.catalog, m->service);
     uint64_t number = 0;
 
-    if (m->service->job && !request->empty)
-        return refuse(
-            r, request->service,
-            "it is a job: each run is placed anew, and data stay on their host until that is lost (--empty)");
+    const struct catalog *c = &r->control->context.catalog;
+    const struct volume *anchor = volumes_anchor(c, service_spec(c, m->service));
+
+    if (anchor && !request->empty)
+        return refuse(r, request->service,
+                      arena_printf(&r->mem,
+                                   "it runs where its volumes are: `kith volume move " BYTES_FMT
+                                   "` moves it with them",
+                                   BYTES_ARG(anchor->name)));
     if (service_every_host(m->service))
         return refuse(r, request->service, "it runs once on every host: there is nowhere to move");
     if (!request->slot.len && wanted != 1) {
@@ -169,6 +175,34 @@ static void move_whole(struct draft *r, struct mover *m)
     write(r, m, &row);
 }
 
+static void move_job(struct draft *r, struct mover *m)
+{
+    struct control *c = r->control;
+    const struct ulid *wanted = ulid_is_zero(&m->to) ? NULL : &m->to;
+    struct ulid to = m->to;
+    const char *why = NULL;
+
+    if (!m->counts || ulid_is_zero(&m->data.node))
+        why = "it is a job without data: each run is placed anew";
+    else if (members_feature(c->context.catalog.members) < FEATURE_STORAGE)
+        why = "some hosts run a version that cannot move the data of a job: upgrade them first";
+    else if (!node_lives(&c->context.catalog, &m->data.node))
+        why = "its data are on a host that is down: wait for it, or run without them by --empty";
+    else if (!ulid_equal(&to, &m->data.node) &&
+             !place_target(&c->place, &c->context, r->turn, m->service, &m->slot, wanted, &to))
+        why = "no such host can take it: `kith why-not` says why";
+    else if (!handing_send_job(&c->context, r->turn, m->service, &to, &r->id))
+        why = "its placement could not be written";
+    if (why) {
+        (void)refuse(r, m->service->row.name, why);
+        return;
+    }
+    buf_printf(&r->text, "the data of " BYTES_FMT " %s " BYTES_FMT, BYTES_ARG(m->service->row.name),
+               ulid_equal(&to, &m->data.node) ? "stay on" : "move between two runs to",
+               BYTES_ARG(node_name(&c->context.catalog, &to)));
+    draft_accept(r);
+}
+
 void moving_move(struct draft *r, const struct change *request)
 {
     struct mover m = {.service = catalog_find(&r->control->context.catalog, request->service),
@@ -189,6 +223,8 @@ void moving_move(struct draft *r, const struct change *request)
         return;
     if (request->empty)
         move_empty(r, &m);
+    else if (m.service->job)
+        move_job(r, &m);
     else
         move_whole(r, &m);
 }
@@ -226,7 +262,8 @@ static void say_drained(struct draft *r, const struct ulid *node, struct bytes n
     {
         struct holding data = s->job ? hold_of(c, service_placements(s)) : (struct holding){0};
 
-        if (s->job && service_spec(c, s)->data == DATA_KIND_STATE && ulid_equal(&data.node, node))
+        if (s->job && service_spec(c, s)->data == DATA_KIND_STATE && ulid_equal(&data.node, node) &&
+            members_feature(c->members) < FEATURE_STORAGE)
             buf_printf(&r->text, "; warning: the job " BYTES_FMT " stays, with its data",
                        BYTES_ARG(s->row.name));
     }

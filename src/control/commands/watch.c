@@ -7,6 +7,7 @@
 #include "control/commands/moving.h"
 #include "control/common/context.h"
 #include "control/placement/coordinator.h"
+#include "control/placement/hold.h"
 
 #include <string.h>
 
@@ -47,6 +48,20 @@ static bool in_effect(const struct context *c, const struct ulid *id)
     return progress_settled(&c->catalog, s, &p);
 }
 
+/* Until its services are healthy on the new host, a volume may still come back. */
+static bool has_volumes(const struct volumes *all, const struct ulid *node)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (v->state != VOLUME_STATE_REMOVING &&
+            (ulid_equal(&v->home, node) || ulid_equal(&v->previous, node) ||
+             ulid_equal(&v->target, node)))
+            return true;
+    }
+    return false;
+}
+
 /* A run of a job does not move, and the command's row names only so many services. So all instances are checked. */
 static bool is_emptied(const struct context *c, const struct state *state, const struct watched *w)
 {
@@ -65,8 +80,16 @@ static bool is_emptied(const struct context *c, const struct state *state, const
     arena_deinit(&mem);
     if (!host || !drains_has(&c->drains, &host->id))
         return true;
+    if (has_volumes(&c->catalog.volumes, &host->id))
+        return false;
     SERVICES_FOREACH(s, &c->catalog)
     {
+        struct holding data =
+            s->job ? hold_of(&c->catalog, service_placements(s)) : (struct holding){.node = {{0}}};
+
+        if (ulid_equal(&data.node, &host->id) && service_active(&c->catalog, s) &&
+            service_spec(&c->catalog, s)->data == DATA_KIND_STATE)
+            return false;
         INSTANCES_FOREACH (i, service_instances(s)) {
             if (!service_every_host(s) && ulid_equal(instance_node(i), &host->id) &&
                 instance_runs(&c->catalog, i))

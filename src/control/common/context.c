@@ -17,6 +17,7 @@ void context_deinit(struct context *c)
     zones_deinit(&c->zones);
     mesh_addresses_free(c->mesh);
     confirms_deinit(&c->confirms);
+    volumes_deinit(&c->catalog.volumes);
     catalog_deinit(&c->catalog);
     hostaddr_deinit(&c->host);
     mem_free((void *)(uintptr_t)c->cluster_name.data);

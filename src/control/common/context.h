@@ -58,7 +58,8 @@ struct context {
     kith_time deadline_us;                  /* of all parts but these decisions */
     kith_time keys_us;                      /* of these */
     kith_time wall_ahead_us, boot_ahead_us; /* of the clock that this goes by */
-    struct drains drains;                   /* hosts that nothing is placed on */
+    uint64_t transfers;   /* the last number given to an effect that EVENT_DATA_MOVED answers */
+    struct drains drains; /* hosts that nothing is placed on */
     struct ends ends;
     struct rests resting;     /* or only what no other one takes */
     struct zones zones;       /* of jobs */

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "control/common/context.h"
 #include "control/host/folders.h"
+#include "control/host/preflight.h"
 #include "control/placement/hold.h"
 #include "state/journal.h"
 
@@ -37,7 +38,8 @@ static void ask(struct context *c, struct turn *t, const struct arrival *a, enum
                                 .step = step,
                                 .successor = a->successor,
                                 .started_ms = a->started_ms,
-                                .data = a->data};
+                                .data = a->data,
+                                .job = a->job ? a->service : (struct ulid){{0}}};
     struct buf out = {0};
 
     slot_hand_encode(&out, &request);
@@ -48,8 +50,7 @@ static void ask(struct context *c, struct turn *t, const struct arrival *a, enum
 
 /* ---- steps ---- */
 
-static void bring(struct arrivals *arrivals, struct context *c, struct turn *t, struct arrival *a,
-                  enum data_pass pass)
+static void bring(struct context *c, struct turn *t, struct arrival *a, enum data_pass pass)
 {
     const struct service *s = catalog_get(&c->catalog, &a->service);
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -57,27 +58,30 @@ static void bring(struct arrivals *arrivals, struct context *c, struct turn *t, 
     struct buf slot = {0};
 
     slot_print(&slot, &a->slot);
-    a->number = ++arrivals->last;
+    a->number = ++c->transfers;
     effects_add(
         t->out,
-        &(struct effect){.kind = EFFECT_MOVE_DATA,
-                         .move_data = {.number = a->number,
-                                       .pass = pass,
-                                       .cluster = t->post->cluster,
-                                       .service = arena_bytes(&t->out->mem, spec_folder(spec)),
-                                       .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
-                                       .user = spec->container.image.len
-                                                   ? bytes_str("root") /* its users are its own */
-                                                   : arena_bytes(&t->out->mem, spec->user),
-                                       .from = a->source,
-                                       .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
-                                       .data = a->data}});
+        &(struct effect){
+            .kind = EFFECT_MOVE_DATA,
+            .move_data = {.number = a->number,
+                          .pass = pass,
+                          .cluster = t->post->cluster,
+                          .service = arena_bytes(&t->out->mem, spec_folder(spec)),
+                          .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
+                          .user = spec->container.image.len
+                                      ? bytes_str("root") /* its users are its own */
+                                      : arena_bytes(&t->out->mem, spec->user),
+                          .from = a->source,
+                          .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
+                          .numeric_ids = spec->container.image.len &&
+                                         members_feature(c->catalog.members) >= FEATURE_STORAGE,
+                          .data = a->data}});
     buf_deinit(&slot);
 }
 
 static void begin_again(struct arrival *a, kith_time at_us)
 {
-    a->step = ARRIVAL_LIVE;
+    a->step = ARRIVAL_PROBE;
     a->number = 0;
     a->passes = 0;
     a->next_us = at_us;
@@ -90,7 +94,7 @@ static void fail(struct context *c, struct turn *t, struct arrival *a, struct by
     const char *note = arena_printf(&mem, "%.200s; tries again in %lld s", arena_str(&mem, why),
                                     (long long)(a->pause_us / KITH_SEC));
 
-    if (a->step != ARRIVAL_LIVE)
+    if (a->step > ARRIVAL_LIVE)
         ask(c, t, a, HAND_STEP_GO_ON);
     begin_again(a, t->now_us + a->pause_us);
     a->pause_us = kith_time_min(2 * a->pause_us, ARRIVAL_PAUSE_MAX);
@@ -102,22 +106,40 @@ static void fail(struct context *c, struct turn *t, struct arrival *a, struct by
     arena_deinit(&mem);
 }
 
-static void step(struct arrivals *arrivals, struct context *c, struct turn *t, struct arrival *a)
+static const struct service_spec *spec_of(const struct context *c, const struct arrival *a)
+{
+    return service_spec(&c->catalog, catalog_get(&c->catalog, &a->service));
+}
+
+/* Its instance is stopped together with everything else that mounts them. */
+static bool awaits_volumes(const struct context *c, const struct arrival *a)
+{
+    const struct volume *anchor = volumes_anchor(&c->catalog, spec_of(c, a));
+
+    return anchor && !ulid_equal(&anchor->home, &c->self);
+}
+
+static void step(struct context *c, struct turn *t, struct arrival *a)
 {
     if (t->now_us < a->next_us)
         return;
     switch (a->step) {
+    case ARRIVAL_PROBE:
+        a->next_us = KITH_NEVER;
+        a->number = preflight_ask(c, t, spec_of(c, a));
+        break;
     case ARRIVAL_LIVE:
         a->next_us = KITH_NEVER;
         if (!a->number) {
             tell(c, t, a, "they are being brought");
-            bring(arrivals, c, t, a, DATA_PASS_LIVE);
+            bring(c, t, a, DATA_PASS_LIVE);
         }
         break;
     case ARRIVAL_END:
     case ARRIVAL_LAST:
-        a->next_us = t->now_us + (a->step == ARRIVAL_END ? ARRIVAL_ASK : ARRIVAL_HOLD);
-        ask(c, t, a, HAND_STEP_END);
+        a->next_us = t->now_us + (a->step == ARRIVAL_END && !a->job ? ARRIVAL_ASK : ARRIVAL_HOLD);
+        if (!awaits_volumes(c, a))
+            ask(c, t, a, HAND_STEP_END);
         break;
     case ARRIVAL_GIVE:
         a->next_us = t->now_us + ARRIVAL_ASK;
@@ -135,7 +157,7 @@ static bool is_coming(const struct context *c, const struct placement *p)
         return false;
     const struct service *s = catalog_get(&c->catalog, &p->service);
 
-    return !ulid_is_zero(&p->row.node) && !c->leaving && !c->halting && s && s->known &&
+    return s && s->known && (s->job || !ulid_is_zero(&p->row.node)) && !c->leaving && !c->halting &&
            service_active(&c->catalog, s) && hold_counts(service_spec(&c->catalog, s));
 }
 
@@ -159,7 +181,9 @@ static void take_new(struct arrivals *all, struct context *c, struct turn *t)
             continue;
         struct holding is = hold_of(&c->catalog, p);
 
-        if (!ulid_equal(&is.node, &p->row.node))
+        bool job = catalog_get(&c->catalog, &p->service)->job;
+
+        if (job ? ulid_is_zero(&is.lineage) : !ulid_equal(&is.node, &p->row.node))
             continue;
         struct arrival *a = find(all, p);
 
@@ -171,9 +195,10 @@ static void take_new(struct arrivals *all, struct context *c, struct turn *t)
         }
         *a = (struct arrival){
             .service = p->service,
-            .source = p->row.node,
+            .source = is.node,
+            .job = job,
             .slot = p->slot,
-            .instance = p->row.instance,
+            .instance = job ? is.lineage : p->row.instance,
             .successor = turn_ulid(t),
             .data = ulid_is_zero(&is.lineage) ? p->row.instance : is.lineage,
             .pause_us = ARRIVAL_PAUSE,
@@ -240,17 +265,22 @@ static void look_for_left_over(struct arrivals *all, struct context *c, struct t
 }
 
 /* Unless it has its place by now. False: it has. */
-static bool give_up(struct arrivals *arrivals, struct context *c, struct turn *t, struct arrival *a,
-                    const struct placement *p)
+static bool give_up(struct context *c, struct turn *t, struct arrival *a, const struct placement *p)
 {
     const struct service *s = catalog_get(&c->catalog, &a->service);
 
     if (p && ulid_equal(&p->row.node, &c->self) && ulid_equal(&p->row.instance, &a->successor))
         return false;
-    if (a->step != ARRIVAL_LIVE)
+    struct holding is = hold_of(&c->catalog, p);
+
+    if (a->job && ulid_equal(&is.node, &c->self) && spec_of(c, a)) {
+        folders_arrived(c, t, spec_folder(spec_of(c, a)), &a->slot, &a->data);
+        return false;
+    }
+    if (a->step > ARRIVAL_LIVE)
         ask(c, t, a, HAND_STEP_GO_ON);
     if (s && s->known && service_spec(&c->catalog, s))
-        bring(arrivals, c, t, a, DATA_PASS_GIVE_UP);
+        bring(c, t, a, DATA_PASS_GIVE_UP);
     a->over = true;
     return true;
 }
@@ -271,8 +301,9 @@ kith_time arrivals_settle(struct arrivals *all, struct context *c, struct turn *
         struct arrival *a = &all->items[k];
         const struct placement *p = placement_of(c, a);
 
-        if (!a->over && (!p || !is_coming(c, p) || !ulid_equal(&p->row.instance, &a->instance)) &&
-            !give_up(all, c, t, a, p)) {
+        if (!a->over &&
+            (!p || !is_coming(c, p) || (!a->job && !ulid_equal(&p->row.instance, &a->instance))) &&
+            !give_up(c, t, a, p)) {
             drop(all, k);
             continue;
         }
@@ -287,7 +318,7 @@ kith_time arrivals_settle(struct arrivals *all, struct context *c, struct turn *
             begin_again(a, t->now_us);
             continue;
         }
-        step(all, c, t, a);
+        step(c, t, a);
         at_us = kith_time_min(at_us, a->next_us);
     }
     return at_us;
@@ -310,6 +341,8 @@ void arrivals_moved(struct arrivals *all, struct context *c, struct turn *t,
     a->next_us = t->now_us;
     if (e->why.len) {
         fail(c, t, a, e->why);
+    } else if (a->step == ARRIVAL_PROBE) {
+        a->step = ARRIVAL_LIVE;
     } else if (a->step == ARRIVAL_LAST) {
         a->step = ARRIVAL_GIVE;
     } else if (a->step == ARRIVAL_LIVE) {
@@ -340,10 +373,12 @@ void arrivals_handed(struct arrivals *all, struct context *c, struct turn *t,
                 a->step = ARRIVAL_LAST;
                 a->started_ms = answer.started_ms;
                 a->next_us = t->now_us + ARRIVAL_HOLD;
-                bring(all, c, t, a, DATA_PASS_LAST);
+                bring(c, t, a, DATA_PASS_LAST);
             } else if (a->step == ARRIVAL_GIVE && answer.step == HAND_STEP_GIVE && !answer.given) {
                 fail(c, t, a,
-                     bytes_str("it runs again at its host, which heard nothing for too long"));
+                     bytes_str(
+                         a->job ? "a run began meanwhile"
+                                : "it runs again at its host, which heard nothing for too long"));
             }
         }
         c->dirty = true;

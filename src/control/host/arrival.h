@@ -3,6 +3,7 @@
 /*
  * Slots that are to move to this host with their data, as their placement says.
  *
+ *   probe   this host checks that it could start the instance, and fetches its image (preflight.h)
  *   live    the data are brought while the instance still runs there, again until little has changed since the pass
  *           before
  *   end     its host is asked to end it (handing.h)
@@ -28,7 +29,7 @@
 
 struct context;
 
-enum arrival_step { ARRIVAL_LIVE, ARRIVAL_END, ARRIVAL_LAST, ARRIVAL_GIVE };
+enum arrival_step { ARRIVAL_PROBE, ARRIVAL_LIVE, ARRIVAL_END, ARRIVAL_LAST, ARRIVAL_GIVE };
 
 struct arrival {
     struct ulid service, source; /* the host that has it */
@@ -41,14 +42,14 @@ struct arrival {
     uint64_t bytes;     /* of the last pass */
     int64_t started_ms; /* of the one that has ended */
     kith_time next_us, pause_us;
+    bool job;  /* `instance` is the lineage, since none runs while the data move */
     bool over; /* it is left over; then only service, slot and data are known */
 };
 
 struct arrivals { /* a zeroed one is valid and empty */
     struct arrival *items;
     uint32_t count;
-    uint64_t last; /* number given out */
-    bool looked;   /* what an earlier run of the daemon left was taken up */
+    bool looked; /* what an earlier run of the daemon left was taken up */
 };
 
 void arrivals_deinit(struct arrivals *a);

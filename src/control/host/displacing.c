@@ -32,7 +32,7 @@ static struct displaceable *list_lower(const struct locals *locals, const struct
             !affinity_group_has(c, &group, other->spec->name))
             all[(*ret_n)++] = (struct displaceable){.id = other->id,
                                                     .priority = other->spec->priority,
-                                                    .stays = hold_counts(other->spec),
+                                                    .stays = hold_ties(other->spec),
                                                     .uses = other->spec->resources};
     }
     return all;

@@ -243,6 +243,15 @@ void folders_arrive(struct context *c, struct turn *t, struct bytes service,
     arena_deinit(&mem);
 }
 
+void folders_arrived(struct context *c, struct turn *t, struct bytes service,
+                     const struct slot *slot, const struct ulid *data)
+{
+    struct arena mem = {0};
+
+    write_row(c, t, data, &(struct data_row){.service = service, .slot = slot_text(slot, &mem)});
+    arena_deinit(&mem);
+}
+
 void folders_leave(struct context *c, struct turn *t, const struct ulid *data)
 {
     struct arena mem = {0};

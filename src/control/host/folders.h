@@ -27,6 +27,9 @@ void folders_time(struct locals *locals, struct context *c, struct turn *t, stru
 /* Data that are being brought here; or what was brought of them is removed. */
 void folders_arrive(struct context *c, struct turn *t, struct bytes service,
                     const struct slot *slot, const struct ulid *data, struct bytes note);
+/* Data of a job have arrived, which no instance reports. */
+void folders_arrived(struct context *c, struct turn *t, struct bytes service,
+                     const struct slot *slot, const struct ulid *data);
 void folders_leave(struct context *c, struct turn *t, const struct ulid *data);
 /* Which are, by the rows of this host: how many, their lineages in `mem`. */
 uint32_t folders_arriving(const struct context *c, const struct turn *t, struct ulid **ret,

@@ -7,12 +7,17 @@
  * once it is healthy. With them the other host brings them there first (arrival.h), and asks this one to end the
  * instance for the last pass and to give the slot away. Only this host does so: until then it may run its instance
  * again, when it hears nothing for HANDING_HOLD.
+ *
+ * A slot that was healthy before its move and cannot run on the new host moves back, once. A slot that mounts named
+ * volumes follows them. The data of a job move between two runs.
  */
 #include "control/host/local.h"
 
 struct context;
 struct place;
 
+#define HANDING_ENDS                                                                               \
+    3u /* exits without ever being healthy, after which a host counts as unable to run it */
 #define HANDING_HOLD (15 * KITH_SEC)
 #define HANDING_OFFER                                                                              \
     (5 * KITH_SEC) /* a host for what is to leave a drained one is looked for so often */
@@ -22,6 +27,13 @@ bool handing_leaves(const struct context *c, const struct local *i);
 /* Its host is drained, and it has data: says where it is to move to. */
 void handing_offer(struct place *place, struct context *c, struct turn *t, struct local *i,
                    kith_time *at_us);
+/* The same for the data of jobs. */
+void handing_offer_jobs(struct place *place, struct context *c, struct turn *t);
+/* Has the data of a job, which has a placement, move to a host. False: the row could not be written. */
+bool handing_send_job(struct context *c, struct turn *t, const struct service *s,
+                      const struct ulid *to, const struct ulid *cause);
+/* It has not come up on this host, and is not going to. */
+bool handing_is_hopeless(const struct local *i);
 /* It is not to start now; *ret_until_us: until then at least. */
 bool handing_holds(const struct local *i, kith_time now_us, kith_time *ret_until_us);
 

@@ -15,6 +15,8 @@
 #include "control/host/lease.h"
 #include "control/host/lifecycle.h"
 #include "control/host/mesh_use.h"
+#include "control/host/mounting.h"
+#include "control/host/preflight.h"
 #include "control/host/rendering.h"
 #include "control/host/rolling.h"
 #include "control/host/run_here.h"
@@ -47,7 +49,7 @@ static bool hands_over(const struct context *c, const struct service *s, const s
 {
     return i->phase == PHASE_UP && i->state == INSTANCE_STATE_RUNNING && s &&
            service_active(&c->catalog, s) && service_wants_slot(&c->catalog, s, &i->slot) &&
-           i->slot.len == SLOT_ORDINAL_LEN && !hold_counts(i->spec) &&
+           i->slot.len == SLOT_ORDINAL_LEN && !hold_ties(i->spec) &&
            members_alive(c->catalog.members) > 1 && now_us < c->leaving_us + HOST_HANDOVER;
 }
 
@@ -204,7 +206,8 @@ static void try_start(struct place *place, struct locals *locals, struct context
         local_take_version(t, i, &before);
         i->proven = true;
     }
-    if (!i->spec || !host_needs_are_there(c, t, i, at_us) || mesh_use_awaits(c, t, i, at_us))
+    if (!i->spec || mounting_awaits(locals, c, t, i) || !host_needs_are_there(c, t, i, at_us) ||
+        mesh_use_awaits(c, t, i, at_us))
         return;
     if (unsealing_awaits(c, t, i) || refuse_beside(locals, c, t, i))
         return;
@@ -277,6 +280,15 @@ static void renew(struct context *c, struct turn *t, struct local *i, bool renew
     local_write(c, t, i);
 }
 
+static bool is_successor_ready(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+
+    return i->state != INSTANCE_STATE_RUNNING ||
+           (preflight_allows(c, t, i, s, at_us) &&
+            mounting_is_ready(c, t, service_spec(&c->catalog, s)));
+}
+
 static void run_up(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     const char *why = "";
@@ -288,6 +300,8 @@ static void run_up(struct context *c, struct turn *t, struct local *i, kith_time
         renew(c, t, i, true);
         break;
     case ROLLING_RESTART:
+        if (!is_successor_ready(c, t, i, at_us))
+            break;
         i->renews = false;
         restart_forget(&i->history);
         lifecycle_stop(c, t, i, /* again= */ true, why);
@@ -412,7 +426,13 @@ static enum fate look_at(struct place *place, struct locals *locals, struct cont
         handing_offer(place, c, t, i, at_us);
     enum fate is = fate(c, t, i, &why);
 
-    if (is == FATE_RUN || is == FATE_YIELD)
+    const char *forbidden = i->phase != PHASE_IDLE ? mounting_forbids(locals, c, i) : NULL;
+
+    if (forbidden && i->phase == PHASE_UP)
+        lifecycle_stop(c, t, i, /* again= */ false, forbidden);
+    else if (forbidden && i->phase == PHASE_STARTING)
+        fetching_end(t, i);
+    else if (!forbidden && (is == FATE_RUN || is == FATE_YIELD))
         lifecycle_keep(c, t, i);
     switch (is) {
     case FATE_RUN:
@@ -469,8 +489,10 @@ void host_settle(struct place *place, struct locals *locals, struct context *c, 
     struct local *i, *next;
 
     c->rests = false;
-    if (all)
+    if (all) {
         take_up_all(locals, c, t);
+        handing_offer_jobs(place, c, t);
+    }
     for (i = locals_first(locals); i; i = next) {
         next = TREE_NEXT(local_tree, &locals->tree, i);
         if ((all || goes || t->now_us >= i->at_us) && !settle_one(place, locals, c, t, i))

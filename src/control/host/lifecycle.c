@@ -13,6 +13,7 @@
 #include "control/host/folders.h"
 #include "control/host/launch.h"
 #include "control/host/lease.h"
+#include "control/host/mounting.h"
 #include "control/host/rebind.h"
 #include "control/host/rendering.h"
 #include "control/host/rolling.h"
@@ -61,6 +62,7 @@ static void start(struct context *c, struct turn *t, struct local *i)
     }
     rendering_begin(c, i, &mem);
     folders_want(c, i, &i->run);
+    mounting_resolve(c, i);
     if (i->run.container.in_stack && !i->run_ms)
         i->run.version =
             version_first_alike(t->state, &i->service, &i->spec_id, /* checks= */ false);
@@ -135,7 +137,8 @@ void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t,
         }
         ports_avoid(&locals->ports, e->ports[k].port, t->now_us);
     }
-    if (!e->ports_n && i->state == INSTANCE_STATE_PENDING && !c->leaving && !c->halting)
+    if (!e->ports_n && i->state == INSTANCE_STATE_PENDING && !c->leaving && !c->halting &&
+        !mounting_awaits(locals, c, t, i))
         start(c, t, i);
     /* else host_settle() looks at it again */
 }

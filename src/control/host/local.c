@@ -175,7 +175,7 @@ bool local_rests(const struct context *c, const struct local *i, bool runs)
 
     if (!s || s->unread || mentions_relate(&c->catalog, s) || !i->spec || i->run_ms ||
         i->given_up || i->renews || i->flap.damped || !ulid_is_zero(&i->data) ||
-        i->spec->partition != PARTITION_AVAILABLE || hold_counts(i->spec) ||
+        i->spec->partition != PARTITION_AVAILABLE || hold_ties(i->spec) ||
         spec_uses(i->spec, "endpoint") || (i->spec->files_n && spec_uses(i->spec, "slot")))
         return false;
     if (i->phase == PHASE_IDLE)

@@ -89,6 +89,14 @@ struct lease { /* zeroed: it has none */
     kith_time until_us; /* it may run; by turn.boot_us. 0: not known */
 };
 
+/* Of the version that is to replace a running instance, see preflight.h. */
+struct probed { /* zeroed: none was probed */
+    struct ulid version;
+    uint64_t number; /* of the probe under way; 0: none */
+    bool passed;
+    kith_time retry_us;
+};
+
 struct local {
     struct ulid id;
     TREE_ENTRY(local) by_id;
@@ -179,6 +187,7 @@ struct local {
     uint32_t fails;     /* and how many checks had failed */
     struct disk_watch disk;
     struct yield yield;
+    struct probed probed;
     struct lease lease;
     struct ulid unreached; /* a service that it uses, see healing/reaching.h; zero: none */
     struct behind behind;

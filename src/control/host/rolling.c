@@ -223,6 +223,25 @@ static bool is_known_by_address(const struct catalog *c, const struct service *s
     return false;
 }
 
+/* Two database servers in separate namespaces do not see each other's lock. */
+static bool writes_outside(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (!m->read_only && (m->kind == MOUNT_KIND_VOLUME || m->kind == MOUNT_KIND_HOST ||
+                              m->kind == MOUNT_KIND_DEVICE))
+            return true;
+    }
+    return false;
+}
+
+static bool may_start_first(const struct service_spec *now, const struct service_spec *next)
+{
+    return next->order == UPDATE_ORDER_DEFAULT ? !writes_outside(now) && !writes_outside(next)
+                                               : next->order == UPDATE_ORDER_START_FIRST;
+}
+
 /* Two of it can run at once for a moment. One without ports may do something that nobody else is to do meanwhile. */
 static bool may_overlap(const struct context *c, const struct service *s, const struct local *i)
 {
@@ -230,7 +249,7 @@ static bool may_overlap(const struct context *c, const struct service *s, const 
 
     return i->state == INSTANCE_STATE_RUNNING && !i->former && !service_every_host(s) &&
            service_wanted(&c->catalog, s) == 1 && takes_any_port(i->spec) && takes_any_port(next) &&
-           next->order != UPDATE_ORDER_STOP_FIRST && !next->apart && !hold_counts(i->spec) &&
+           may_start_first(i->spec, next) && !next->apart && !hold_counts(i->spec) &&
            !hold_counts(next) && i->spec->partition == PARTITION_AVAILABLE &&
            next->partition == PARTITION_AVAILABLE && !is_known_by_address(&c->catalog, s);
 }

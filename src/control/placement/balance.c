@@ -66,7 +66,7 @@ static bool may_move(const struct catalog *c, const struct service *s)
     const struct service_spec *spec = service_active(c, s) ? service_spec(c, s) : NULL;
 
     return spec && !s->job && !service_every_host(s) && spec->strategy == STRATEGY_SPREAD &&
-           !hold_counts(spec);
+           !hold_ties(spec);
 }
 
 /* What a move from one host to another is worth; 0: nothing. */

@@ -136,7 +136,7 @@ static struct placed *list_lower(const struct catalog *c, const struct tally *ta
                 all[(*ret_n)++] = (struct placed){host,
                                                   {.id = p->row.instance,
                                                    .priority = spec->priority,
-                                                   .stays = hold_counts(spec),
+                                                   .stays = hold_ties(spec),
                                                    .uses = spec->resources}};
         }
     }

@@ -7,6 +7,11 @@ bool hold_counts(const struct service_spec *spec)
     return spec && (spec->data == DATA_KIND_STATE || spec_uses(spec, "data"));
 }
 
+bool hold_ties(const struct service_spec *spec)
+{
+    return hold_counts(spec) || spec_has_volumes(spec);
+}
+
 struct holding hold_of(const struct catalog *c, const struct placement *p)
 {
     const struct instance *i = p ? catalog_placed(c, p) : NULL;
@@ -54,14 +59,10 @@ static bool waits_for_owner(const struct catalog *c, const struct placement *for
                   (!i->given_up || instance_state_runs((enum instance_state)i->state)));
 }
 
-bool hold_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
-                const struct service *s, const struct placement *former, struct ulid *ret,
-                kith_time *at_us)
+static bool slot_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                       const struct service_spec *spec, const struct placement *former,
+                       struct ulid *ret, kith_time *at_us)
 {
-    const struct service_spec *spec = service_spec(c, s);
-
-    if (!spec || !former)
-        return false;
     *ret = former->row.node;
     if (spec->partition == PARTITION_OWNER && waits_for_owner(c, former))
         return true;
@@ -69,6 +70,21 @@ bool hold_binds(const struct catalog *c, const struct lost *lost, const struct t
         return false;
     *ret = hold_of(c, former).node;
     return !ulid_is_zero(ret) && (node_lives(c, ret) || !is_over(lost, t, spec, ret, at_us));
+}
+
+bool hold_binds(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                const struct service *s, const struct placement *former, struct ulid *ret,
+                kith_time *at_us)
+{
+    const struct service_spec *spec = service_spec(c, s);
+
+    if (spec && former && slot_binds(c, lost, t, spec, former, ret, at_us))
+        return true;
+    const struct volume *anchor = volumes_anchor(c, spec);
+
+    if (anchor)
+        *ret = anchor->home;
+    return anchor != NULL;
 }
 
 /* It runs, or ran, already: it goes on with what it has. Its host says what that is once it has started: until then

@@ -14,6 +14,8 @@
  * With `partition: owner` a slot stays with a host that is lost in the same way, whatever its data: until that is back,
  * left or was forgotten.
  *
+ * A slot that its own data do not bind is bound to the home of its named volumes (catalog/volumes.h).
+ *
  * Only for services that say `data: state`, or use ${data}: the rows of others have nothing of this.
  */
 #include "control/catalog/lost.h"
@@ -26,6 +28,9 @@ struct holding {
 
 /* Whether the data of its slots are told apart at all. */
 bool hold_counts(const struct service_spec *spec);
+
+/* Whether its instances cannot simply start on another host: they have such data, or mount a named volume. */
+bool hold_ties(const struct service_spec *spec);
 
 /* What the slot of this placement has (NULL: nothing). */
 struct holding hold_of(const struct catalog *c, const struct placement *p);

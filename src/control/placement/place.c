@@ -111,8 +111,10 @@ bool place_write(struct context *c, struct turn *t, const struct service *s,
     row->failed = follows_failure(&c->catalog, former);
     if (ulid_is_zero(&row->data))
         hold_next(&c->catalog, s, former, row);
-    if (former && ulid_is_zero(&row->to) && ulid_equal(&row->node, &former->row.node))
+    if (former && ulid_is_zero(&row->to) && (s->job || ulid_equal(&row->node, &former->row.node)))
         row->to = former->row.to;
+    if (s->job && ulid_equal(&row->to, &row->data_node)) /* its data have arrived */
+        row->to = (struct ulid){0};
     if (spec && spec->strategy == STRATEGY_ADAPTIVE) {
         row->fared_n = fared_next(&c->catalog, former, &row->node, fared);
         row->fared = fared;

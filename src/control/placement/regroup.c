@@ -19,7 +19,7 @@ struct look {
 
 bool regroup_moves(const struct service_spec *spec)
 {
-    return spec->job.kind == JOB_KIND_NONE && !spec->every_host && !hold_counts(spec) &&
+    return spec->job.kind == JOB_KIND_NONE && !spec->every_host && !hold_ties(spec) &&
            spec->partition != PARTITION_OWNER;
 }
 

@@ -105,7 +105,7 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
                    spec->apart ? "`place: {apart: true}` allows no second"
                                : "the port that its file names is free once on each",
                    objected ? "see to those that are ruled out" : "add a host");
-    else if (fits && objected && (spec->every_host || hold_counts(spec)))
+    else if (fits && objected && (spec->every_host || hold_ties(spec)))
         buf_str(out, "a slot has no host yet, and can have only its own");
     else if (fits)
         buf_str(out, "a slot has no host yet: it was not decided, or those with room for it could "

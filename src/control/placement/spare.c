@@ -40,7 +40,7 @@ const struct instance *spare_find(const struct catalog *c, const struct service 
     const struct service_spec *spec = service_spec(c, s);
     const struct instance *i;
 
-    if (spec_uses(spec, "slot") || hold_counts(spec) ||
+    if (spec_uses(spec, "slot") || hold_ties(spec) ||
         (spec && spec->partition != PARTITION_AVAILABLE))
         return NULL;
     if (from)

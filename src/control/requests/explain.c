@@ -48,8 +48,18 @@ static bool explain_data(struct buf *text, const struct place *place, const stru
     if (!hold_binds(&c->catalog, &place->lost, &now, s, p, &holder, &at_us) ||
         node_lives(&c->catalog, &holder))
         return false;
+    const struct volume *volume = volumes_anchor(&c->catalog, service_spec(&c->catalog, s));
     struct buf slot = {0};
 
+    if (volume && ulid_equal(&volume->home, &holder)) {
+        buf_printf(text,
+                   "the volume " BYTES_FMT " is on " BYTES_FMT
+                   ", which is down: it waits for that host. `kith volume move " BYTES_FMT
+                   " --empty` starts it elsewhere with an empty volume",
+                   BYTES_ARG(volume->name), BYTES_ARG(node_called(&c->catalog, &holder)),
+                   BYTES_ARG(volume->name));
+        return true;
+    }
     if (service_spec(&c->catalog, s)->data != DATA_KIND_STATE) {
         buf_printf(text,
                    "that host is not there, and may run it still: with `partition: owner` it is "

@@ -461,6 +461,15 @@ static bool receive_stacks(struct control *c, struct turn *t, const struct incom
     return true;
 }
 
+static bool receive_storage(struct control *c, struct turn *t, const struct incoming *in)
+{
+    bool is = storage_handles(in->envelope->kind);
+
+    if (is && allowed(t, in, authority_verb_of(in->envelope->kind), (struct bytes){0}))
+        storage_receive(&c->storage, &c->store, &c->context, t, in);
+    return is;
+}
+
 bool request_receive(struct control *c, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
@@ -468,7 +477,7 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
     if (receive_question(c, t, in) || receive_peer(c, t, in) || receive_registration(c, t, in) ||
         receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
         receive_stacks(c, t, in) || receive_flags(c, t, in) || receive_graph(c, t, in) ||
-        receive_votes(c, t, in) || receive_registry(c, t, in))
+        receive_votes(c, t, in) || receive_registry(c, t, in) || receive_storage(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:

@@ -98,6 +98,12 @@ static void say_choice(struct lines *l, struct place *place, const struct contex
                   BYTES_ARG(node_name(&c->catalog, &h->node)));
         break;
     case CHOICE_DATA:
+        if (volumes_anchor(&c->catalog, spec)) {
+            lines_add(l,
+                      "it mounts a volume that is on " BYTES_FMT "; `kith volume move` moves both",
+                      BYTES_ARG(node_name(&c->catalog, &holder)));
+            break;
+        }
         if (spec->data != DATA_KIND_STATE) {
             lines_add(l,
                       "slot %s waits for " BYTES_FMT

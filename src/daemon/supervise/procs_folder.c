@@ -1,4 +1,5 @@
 /* What instances find in their folders, and how much they write there. */
+#include "base/volume_names.h"
 #include "daemon/supervise/procs_internal.h"
 #include "os/log.h"
 #include "runtime/container.h"
@@ -39,6 +40,11 @@ void procs_measure(struct procs *p, const struct ulid *id)
                                        ulid_is_zero(&intent.version) ? "boxes" : CONTAINER_WRITABLE,
                                        ulid_text(id).s);
         sizes_ask(p->sizes, id, (const char *[]){arena_str(&mem, intent.data_dir), box, NULL});
+    } else {
+        const char *volume =
+            procenv_data_dir(&mem, p->data, bytes_str(VOLUMES_SERVICE), bytes_str(ulid_text(id).s));
+        if (access(volume, F_OK) == 0)
+            sizes_ask(p->sizes, id, (const char *[]){volume, NULL});
     }
     arena_deinit(&mem);
 }

@@ -60,7 +60,7 @@ static bool are_abilities(struct bytes b)
 }
 
 static int start(struct loan *loan, struct pollset *set, const char *dir, const struct stat *st,
-                 struct bytes abilities, struct stream_user *ret, struct arena *mem,
+                 const struct data_wanted *wanted, struct stream_user *ret, struct arena *mem,
                  struct buf *why)
 {
     /* What rsync itself asks a remote one for when it is called as in move.c. */
@@ -68,12 +68,19 @@ static int start(struct loan *loan, struct pollset *set, const char *dir, const 
         .uid = st->st_uid,
         .gid = st->st_gid,
         .argv = {"rsync", "--server", "--sender",
-                 arena_printf(mem, "-lHogDtpAXrSze." BYTES_FMT, BYTES_ARG(abilities)),
-                 "--compress-choice=lz4", "--inplace", ".", arena_printf(mem, "%s/", dir), NULL},
+                 arena_printf(mem, "-lHogDtpAXrSze." BYTES_FMT, BYTES_ARG(wanted->abilities)),
+                 "--compress-choice=lz4", "--inplace"},
         .joined = true,
         .ended = on_program_ended,
         .arg = loan};
+    const char **next = plan.argv;
 
+    while (*next)
+        next++;
+    if (wanted->numeric_ids)
+        *next++ = "--numeric-ids";
+    *next++ = ".";
+    *next = arena_printf(mem, "%s/", dir);
     buf_str(why, "at the other host ");
     if (program_start(&loan->program, set, &plan, why) != 0)
         return 1;
@@ -107,7 +114,7 @@ int lender_take(void *arg, struct stream *s, const struct stream_call *call,
         struct loan *loan = mem_alloc(sizeof(*loan));
 
         loan->stream = s;
-        bad = start(loan, l->set, dir, &st, wanted.abilities, ret, &mem, why);
+        bad = start(loan, l->set, dir, &st, &wanted, ret, &mem, why);
         if (bad)
             mem_free(loan);
     }

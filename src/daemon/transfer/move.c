@@ -9,11 +9,14 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "runtime/storage_layout.h"
 
 #include <bsd/sys/queue.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -23,7 +26,7 @@
     24 /* rsync's exit status: files went while it read, as they do below a service that runs */
 #define SHELL_PROGRAM_MAX (64u << 20)
 
-enum state { STATE_WAITS, STATE_COPIES, STATE_PAUSES, STATE_SYNCS, STATE_CLEANS };
+enum state { STATE_WAITS, STATE_COPIES, STATE_PAUSES, STATE_SYNCS, STATE_CLEANS, STATE_PREPARES };
 
 struct move {
     TAILQ_ENTRY(move) others;
@@ -90,7 +93,7 @@ static void finish(struct move *m, const char *why)
                                  .why = bytes_str(why),
                                  .aside = m->found.aside};
 
-    if (m->what.pass == DATA_PASS_LIVE || m->what.pass == DATA_PASS_LAST)
+    if (m->what.pass != DATA_PASS_GIVE_UP && m->what.number != 0)
         all->config->moved(all->config->arg, &e);
     drop(m);
     start_next(all);
@@ -223,7 +226,8 @@ static void call(struct move *m, const char *argv, size_t len, const int fds[2])
 {
     struct data_wanted wanted = {.service = m->what.service,
                                  .slot = m->what.slot,
-                                 .abilities = rsh_call_abilities(argv, len)};
+                                 .abilities = rsh_call_abilities(argv, len),
+                                 .numeric_ids = m->what.numeric_ids};
     struct stream_user user = {
         .from_fd = fds[0], .to_fd = fds[1], .ended = on_stream_ended, .arg = m};
     struct buf header = {0};
@@ -316,12 +320,21 @@ static int start_rsync(struct move *m, int theirs, struct buf *why)
         .argv = {"rsync", "-aHAXS", "--inplace", "--delete", "-z",
                  "--compress-choice=lz4", /* holes travel as zeros */
                  "--modify-window=-1", /* by the nanosecond: a file may change twice in a second */
-                 "-e", arena_printf(&m->mem, "'%s' rsh", shell),
-                 "there:", arena_printf(&m->mem, "%s/", m->folder.incoming), NULL},
+                 "-e", arena_printf(&m->mem, "'%s' rsh", shell)},
         .hand_fd = theirs,
         .ended = on_copied,
         .arg = m};
+    const char **next = plan.argv;
 
+    while (*next)
+        next++;
+    /* A write through mmap to a page that is already dirty changes neither size nor time. */
+    if (m->what.pass == DATA_PASS_LAST)
+        *next++ = "--ignore-times";
+    if (m->what.numeric_ids)
+        *next++ = "--numeric-ids";
+    *next++ = "there:";
+    *next = arena_printf(&m->mem, "%s/", m->folder.incoming);
     return program_start(&m->program, m->all->config->set, &plan, why);
 }
 
@@ -352,6 +365,96 @@ static void copy(struct move *m)
     buf_deinit(&why);
 }
 
+/* ---- a new volume ---- */
+
+static void on_unpacked(void *arg, int status, const char *why)
+{
+    struct move *m = arg;
+
+    if (status == 0) {
+        sync_all(m);
+        return;
+    }
+    buf_printf(&m->why, "cannot unpack its seed: %s", why);
+    clean(m);
+}
+
+static void on_emptied(void *arg, int status, const char *why)
+{
+    struct move *m = arg;
+    const char *files = arena_printf(&m->mem, "%s/" STORAGE_VOLUME_FILES, m->folder.incoming);
+    struct buf bad = {0};
+
+    if (status != 0)
+        buf_str(&bad, why);
+    else if (folder_make(&m->folder, &bad) == 0 &&
+             (mkdir(files, 0755) != 0 || chmod(files, 0755) != 0))
+        buf_printf(&bad, "cannot create %s: %s", files, strerror(errno));
+    if (!bad.len && m->what.seed.len) {
+        struct program_plan plan = {
+            .argv = {"tar", "--extract", "--numeric-owner", "--xattrs", "--xattrs-include=*",
+                     "--acls", "--force-local", "--directory", files, "--file",
+                     storage_blob_path(&m->mem, m->all->config->data, m->what.seed),
+                     m->what.keep_times ? NULL : "--touch", NULL},
+            .ended = on_unpacked,
+            .arg = m};
+
+        (void)program_start(&m->program, m->all->config->set, &plan, &bad);
+    }
+    if (bad.len)
+        finish(m, buf_cstr(&bad));
+    else if (!m->what.seed.len)
+        sync_all(m);
+    buf_deinit(&bad);
+}
+
+/* An interrupted attempt is removed first. A volume that is in its place is complete. */
+static void create(struct move *m)
+{
+    struct program_plan plan = {
+        .argv = {"rm", "-rf", "--one-file-system", m->folder.incoming, NULL},
+        .ended = on_emptied,
+        .arg = m};
+    struct buf why = {0};
+
+    m->state = STATE_PREPARES;
+    if (access(m->folder.place, F_OK) == 0)
+        finish(m, "");
+    else if (program_start(&m->program, m->all->config->set, &plan, &why) != 0)
+        finish(m, buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+/* ---- whether an instance could start here ---- */
+
+static void on_probed(void *arg, int status, const char *why)
+{
+    finish(arg, status == 0 ? "" : why);
+}
+
+static void probe(struct move *m)
+{
+    const struct mover_config *c = m->all->config;
+    int fd = memfd_create("probe", MFD_CLOEXEC);
+    struct program_plan plan = {.uid = geteuid(),
+                                .gid = getegid(),
+                                .argv = {c->kith_run, "probe", c->data,
+                                         arena_printf(&m->mem, "%" PRIu64, c->image_bytes), NULL},
+                                .hand_fd = fd,
+                                .ended = on_probed,
+                                .arg = m};
+    struct buf why = {0};
+
+    m->state = STATE_PREPARES;
+    if (fd < 0 || write(fd, m->what.probe.data, m->what.probe.len) != (ssize_t)m->what.probe.len)
+        buf_printf(&why, "cannot run kith-run probe: %s", strerror(errno));
+    if (why.len || !m->what.probe.len || program_start(&m->program, c->set, &plan, &why) != 0)
+        finish(m, buf_cstr(&why));
+    if (fd >= 0)
+        close(fd);
+    buf_deinit(&why);
+}
+
 /* What is removed is not what was brought, but what lies here. */
 static void take_former(struct move *m)
 {
@@ -373,29 +476,59 @@ static void take_owner(struct move *m)
     }
 }
 
+/* Services are down, or wait for their start, until these have ended. */
+static bool is_urgent(const struct move *m)
+{
+    return m->what.pass == DATA_PASS_LAST || m->what.pass == DATA_PASS_CREATE;
+}
+
+static void start(struct move *m)
+{
+    m->got_us = clock_now_us();
+    m->pause_us = MOVE_AGAIN_US;
+    switch (m->what.pass) {
+    case DATA_PASS_REMOVE:
+        take_former(m);
+        /* fall through */
+    case DATA_PASS_GIVE_UP:
+        take_owner(m);
+        clean(m);
+        break;
+    case DATA_PASS_CREATE:
+        create(m);
+        break;
+    case DATA_PASS_PROBE:
+        probe(m);
+        break;
+    case DATA_PASS_LIVE:
+    case DATA_PASS_LAST:
+        copy(m);
+        break;
+    }
+}
+
 static void start_next(struct mover *all)
 {
-    struct move *m, *next = NULL;
-    int active = 0;
+    struct move *m, *next[2] = {NULL, NULL}; /* by is_urgent() */
+    int active[2] = {0, 0};
 
     TAILQ_FOREACH(m, &all->list, others)
     {
-        active += m->state != STATE_WAITS;
-        if (!next && m->state == STATE_WAITS)
-            next = m;
+        bool urgent = is_urgent(m);
+
+        if (m->state == STATE_WAITS &&
+            m->what.pass == DATA_PASS_PROBE) { /* it may take as long as a registry does */
+            start(m);
+            return;
+        }
+        active[urgent] += m->state != STATE_WAITS && m->what.pass != DATA_PASS_PROBE;
+        if (!next[urgent] && m->state == STATE_WAITS)
+            next[urgent] = m;
     }
-    if (!next || active >= MOVES_AT_ONCE)
-        return;
-    next->got_us = clock_now_us();
-    next->pause_us = MOVE_AGAIN_US;
-    if (next->what.pass == DATA_PASS_REMOVE)
-        take_former(next);
-    if (next->what.pass == DATA_PASS_GIVE_UP || next->what.pass == DATA_PASS_REMOVE) {
-        take_owner(next);
-        clean(next);
-    } else {
-        copy(next);
-    }
+    if (next[true] && active[true] < MOVES_URGENT_AT_ONCE)
+        start(next[true]);
+    else if (next[false] && active[false] < MOVES_AT_ONCE)
+        start(next[false]);
 }
 
 /* ---- what is asked for ---- */
@@ -407,6 +540,7 @@ static struct move *find(const struct mover *all, const struct effect_move_data 
     TAILQ_FOREACH(m, &all->list, others)
     {
         if (bytes_equal(m->what.service, e->service) && bytes_equal(m->what.slot, e->slot) &&
+            m->what.pass != DATA_PASS_PROBE && e->pass != DATA_PASS_PROBE &&
             (m->what.pass == DATA_PASS_REMOVE) == (e->pass == DATA_PASS_REMOVE) &&
             (e->pass != DATA_PASS_REMOVE || ulid_equal(&m->what.data, &e->data)))
             return m;
@@ -429,6 +563,8 @@ void mover_effect(struct mover *all, const struct effect_move_data *e)
     m->what.service = arena_bytes(&m->mem, e->service);
     m->what.slot = arena_bytes(&m->mem, e->slot);
     m->what.uri = arena_bytes(&m->mem, e->uri);
+    m->what.seed = arena_bytes(&m->mem, e->seed);
+    m->what.probe = arena_bytes(&m->mem, e->probe);
     m->what.user = (struct bytes){0}; /* see the folder */
     TAILQ_INSERT_TAIL(&all->list, m, others);
     const char *user = e->user.len > 0 ? arena_str(&m->mem, e->user) : otherwise ? otherwise : "";

@@ -15,17 +15,20 @@
  * brought is removed: the registry of this host and its services need a disk that takes writes. The other host has lost
  * nothing.
  *
- * MOVES_AT_ONCE at a time; others wait in their order.
+ * The last pass compares the contents of every file, so it reads all data on both hosts.
+ *
+ * Live passes and removals run MOVES_AT_ONCE at a time, in their order. Last passes do not wait for those.
  */
 #include "daemon/transfer/stream_set.h"
 #include "wire/event.h"
 
-#define MOVES_AT_ONCE      2
-#define MOVE_PATIENCE_US   (2 * KITH_MIN)
-#define MOVE_AGAIN_US      (1 * KITH_SEC) /* the first pause after one that broke; doubles */
-#define MOVE_AGAIN_MAX_US  (8 * KITH_SEC)
-#define MOVE_RESERVE_SHARE 20 /* one part in so many */
-#define MOVE_RESERVE_MAX   (UINT64_C(1) << 30)
+#define MOVES_AT_ONCE        2
+#define MOVES_URGENT_AT_ONCE 4
+#define MOVE_PATIENCE_US     (2 * KITH_MIN)
+#define MOVE_AGAIN_US        (1 * KITH_SEC) /* the first pause after one that broke; doubles */
+#define MOVE_AGAIN_MAX_US    (8 * KITH_SEC)
+#define MOVE_RESERVE_SHARE   20 /* one part in so many */
+#define MOVE_RESERVE_MAX     (UINT64_C(1) << 30)
 
 struct mover;
 
@@ -35,6 +38,7 @@ struct mover_config { /* borrowed until mover_free() */
     const char *data;         /* folder of the daemon */
     const char *kith_run;     /* path of the program: it is rsync's remote shell */
     const char *default_user; /* of services that name none; NULL or empty: the daemon's own */
+    uint64_t image_bytes;     /* as in run_intent */
     void (*moved)(void *arg, const struct event_data_moved *e);
     void *arg;
 };

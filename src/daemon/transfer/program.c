@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define PATH_SIZE  128
+#define PATH_SIZE  4096
 #define KILLED_MAX 64
 #define OUT_OF_WAY 10 /* descriptors that are yet to be put in their places stand from here on */
 

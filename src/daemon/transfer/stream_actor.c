@@ -4,6 +4,7 @@
 #include "daemon/actor_message.h"
 #include "daemon/transfer/lend.h"
 #include "daemon/transfer/move.h"
+#include "daemon/transfer/uploads.h"
 #include "os/clock.h"
 #include "pki/keys.h"
 
@@ -21,6 +22,7 @@ struct stream_actor {
     struct stream_set *streams;
     struct mover_config mover_config;
     struct mover *mover;
+    struct uploads uploads;
 };
 
 static void on_moved(void *arg, const struct event_data_moved *e)
@@ -31,6 +33,7 @@ static void on_moved(void *arg, const struct event_data_moved *e)
     r->event.data_moved = *e;
     r->event.data_moved.why = arena_bytes(&r->mem, e->why);
     mail_send(c->pipe, r);
+    pollset_touch(&c->jobs); /* the send may have consumed the edge that announces a job */
 }
 
 static void on_job(struct stream_actor *c, const struct effect *e)
@@ -39,6 +42,12 @@ static void on_job(struct stream_actor *c, const struct effect *e)
         stream_set_effect(c->streams, &e->stream);
     } else if (e->kind == EFFECT_MOVE_DATA) {
         mover_effect(c->mover, &e->move_data);
+    } else if (e->kind == EFFECT_BLOB) {
+        struct buf why = {0};
+
+        uploads_write(&c->uploads, c->config->data, &e->blob, &why);
+        on_moved(c, &(struct event_data_moved){.number = e->blob.number, .why = buf_bytes(&why)});
+        buf_deinit(&why);
     } else if (e->kind == EFFECT_RING) {
         c->keys.ring_public = e->ring.ring_public;
         c->keys.ring_secret = e->ring.ring_secret;
@@ -68,6 +77,7 @@ static void open_all(struct stream_actor *c)
                                             .data = config->data,
                                             .kith_run = config->kith_run,
                                             .default_user = config->default_user,
+                                            .image_bytes = config->image_bytes,
                                             .moved = on_moved,
                                             .arg = c};
     c->mover = mover_new(&c->mover_config);
@@ -75,6 +85,7 @@ static void open_all(struct stream_actor *c)
 
 static void close_all(struct stream_actor *c)
 {
+    uploads_deinit(&c->uploads);
     mover_free(c->mover);
     stream_set_free(c->streams);
     lender_free(c->lender);
@@ -85,7 +96,9 @@ static void close_all(struct stream_actor *c)
 
 static void turn(struct stream_actor *c, bool *ret_end)
 {
-    pollset_wait(&c->set, kith_time_min(stream_set_deadline(c->streams), mover_deadline(c->mover)));
+    kith_time until_us = kith_time_min(stream_set_deadline(c->streams), mover_deadline(c->mover));
+
+    pollset_wait(&c->set, kith_time_min(until_us, uploads_expire(&c->uploads, clock_now_us())));
     if (pollset_ready(&c->jobs)) {
         for (struct job *j; (j = mail_receive(c->pipe, ret_end));) {
             on_job(c, &j->effects.items[0]);

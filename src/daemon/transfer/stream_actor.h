@@ -3,7 +3,7 @@
 /*
  * The thread of byte streams and of what is done over them. Made at the first use of one.
  *
- * Takes jobs (actor_message.h): EFFECT_STREAM, EFFECT_MOVE_DATA, EFFECT_RING. Sends reports: EVENT_DATA_MOVED.
+ * Takes jobs (actor_message.h): EFFECT_STREAM, EFFECT_MOVE_DATA, EFFECT_BLOB, EFFECT_RING. Sends reports: EVENT_DATA_MOVED.
  */
 #include "daemon/net/sockets.h"
 #include "wire/effect.h"
@@ -18,6 +18,7 @@ struct stream_actor_config { /* texts are borrowed until the actor has ended */
     const char *data;        /* as in move.h, with the next two */
     const char *kith_run;
     const char *default_user;
+    uint64_t image_bytes;
     uint64_t rate; /* bytes a second that this host's streams send together; 0: no limit */
 };
 

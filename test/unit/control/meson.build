@@ -89,7 +89,8 @@ unit_modules = [
     'scaling/scaling',
     'secrets/sealing',
     'stacks/start_order',
+    'storage/volumes',
 ]
 unit_wraps = {'removal': ['table_next']}
 unit_deps = [kith_sim_dep]
-unit_sources = files('world.c', 'world_ask.c', 'world_life.c', 'shell.c')
+unit_sources = files('world.c', 'world_ask.c', 'world_life.c', 'shell.c', 'volume_disks.c')

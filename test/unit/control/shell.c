@@ -1,3 +1,5 @@
+#include "base/volume_names.h"
+#include "volume_disks.h"
 #include "world.h"
 
 #include "base/mem.h"
@@ -108,6 +110,7 @@ static void start(struct node *n, const struct effect_start *e)
     const char *wrong = sim_folders_start(n->world->folders, n->index, e, &answer.event.started);
     if (wrong)
         world_say(n->world, "WRONG %s", wrong);
+    volume_disks_start(n, e);
     p->instance = e->instance;
     p->pid = ++n->world->last_pid;
     p->running = true;
@@ -375,6 +378,19 @@ static void look_up(struct node *n, const struct effect_lookup *e)
 }
 
 /* 100 MiB at first, next to nothing afterwards. */
+/* `from` NULL: nothing can be copied. */
+static void answer_storage(struct node *n, struct node *from, const struct effect_move_data *e)
+{
+    struct pending answer = {.kind = PENDING_EVENT,
+                             .event = {.kind = EVENT_DATA_MOVED, .data_moved.number = e->number}};
+    bool probes = e->pass == DATA_PASS_PROBE;
+
+    if (probes ? n->fails_probes && e->probe.len : !volume_disks_pass(n, from, e))
+        answer.event.data_moved.why = bytes_str(probes ? "no such program" : "cannot copy it");
+    if (e->pass != DATA_PASS_GIVE_UP)
+        world_later(n->world, n->index, probes ? LATENCY : 300 * KITH_MS, answer);
+}
+
 static void bring(struct node *n, const struct effect_move_data *e)
 {
     struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_DATA_MOVED};
@@ -384,6 +400,14 @@ static void bring(struct node *n, const struct effect_move_data *e)
 
     while (from < w->nodes_n && !ulid_equal(&w->nodes[from].id, &e->from))
         from++;
+    if (e->pass == DATA_PASS_PROBE || bytes_equal_str(e->service, VOLUMES_SERVICE)) {
+        answer_storage(n,
+                       from < w->nodes_n && w->nodes[from].up && !n->cut_from[from] && !w->no_room
+                           ? &w->nodes[from]
+                           : NULL,
+                       e);
+        return;
+    }
     if (e->pass == DATA_PASS_REMOVE)
         sim_folders_remove(w->folders, n->index, e);
     if (e->pass != DATA_PASS_LIVE && !last)
@@ -391,7 +415,7 @@ static void bring(struct node *n, const struct effect_move_data *e)
     world_say(w, "bring " BYTES_FMT " " BYTES_FMT "%s@%s", BYTES_ARG(e->service),
               BYTES_ARG(e->slot), last ? " last" : "", n->name);
     answer.event.data_moved.number = e->number;
-    answer.event.data_moved.bytes = e->number > 1 ? 1000 : 100 << 20;
+    answer.event.data_moved.bytes = e->number > 2 ? 1000 : 100 << 20;
     if (w->no_room || !w->nodes[from].up || n->cut_from[from])
         answer.event.data_moved.why = bytes_str("no space left for it");
     else if (last)

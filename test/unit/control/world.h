@@ -58,6 +58,7 @@ struct node {
     const char *mute_to; /* an address that nothing of it reaches */
     const char *ails;    /* whose checks fail there, whenever it was started */
     const char *cost;    /* its tag; NULL: none */
+    bool fails_probes;   /* it says that it could start nothing (control/host/preflight.h) */
     bool full;           /* its disk has no room for what a process needs */
     bool unheard;        /* whoever is to be told of alerts cannot be reached from there */
     bool still;          /* its registry's disk takes no writes: nobody hears of what it decides */
@@ -90,6 +91,7 @@ struct world {
     size_t pushed_n;
     uint32_t last_pid;
     struct sim_folders *folders;
+    struct volume_disks *volumes;
     bool no_room; /* for data that are brought */
     uint64_t written,
         grows;            /* bytes of each instance's folder, and how many come from look to look */

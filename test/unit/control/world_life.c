@@ -1,3 +1,4 @@
+#include "volume_disks.h"
 #include "world.h"
 
 #include "base/mem.h"
@@ -176,6 +177,7 @@ struct world *world_new(unsigned nodes)
 
     w->now_us = 1700000000 * KITH_SEC;
     w->folders = sim_folders_new();
+    w->volumes = volume_disks_new();
     while (w->nodes_n < nodes)
         world_join(w);
     world_run(w, 2 * KITH_SEC); /* beyond the holds after a start */
@@ -207,6 +209,7 @@ void world_free(struct world *w)
     buf_deinit(&w->log);
     buf_deinit(&w->reply);
     sim_folders_free(w->folders);
+    volume_disks_free(w->volumes);
     mem_free(w);
 }
 

@@ -1,0 +1,45 @@
+/* Named volumes. */
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "wire/gen/volume.h"
+
+void native_volumes(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_VOLUMES, &(struct get_volumes){0}, native_list);
+}
+
+void native_volume(struct exchange *x)
+{
+    native_ask(x, WIRE_GET_VOLUMES, &(struct get_volumes){.name = x->match.args[0]}, native_one);
+}
+
+static void change(struct exchange *x, enum volume_action action)
+{
+    struct change_volume request = {0};
+
+    if (!native_read(x, &change_volume_struct, &request))
+        return;
+    request.action = action;
+    request.name = x->match.args[0];
+    native_ask(x, WIRE_CHANGE_VOLUME, &request, native_one);
+}
+
+void native_create_volume(struct exchange *x)
+{
+    change(x, VOLUME_ACTION_CREATE);
+}
+
+void native_move_volume(struct exchange *x)
+{
+    change(x, VOLUME_ACTION_MOVE);
+}
+
+void native_replace_volume(struct exchange *x)
+{
+    change(x, VOLUME_ACTION_REPLACE);
+}
+
+void native_remove_volume(struct exchange *x)
+{
+    change(x, VOLUME_ACTION_REMOVE);
+}

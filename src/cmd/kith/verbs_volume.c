@@ -1,0 +1,32 @@
+/* The subcommands for named volumes. */
+#include "cmd/kith/verbs.h"
+#include "cmd/kith/volumes.h"
+
+static const struct verb verbs[] = {
+    {"volumes", "[STACK]", 0, 1, 0,
+     "list the named volumes with host, size and the services that mount them",
+     "The size is measured at least every ten minutes. NOTE says why the last move or creation failed.\n",
+     kith_volumes},
+    {"volume create", "NAME", 1, 1, F(STACK) | F(HOST), "create an empty volume",
+     "A service creates the volumes that it mounts automatically. Use this for an external volume, or to choose the host.\n"
+     "The volume `data` of the stack shop is called shop_data. With --stack, `kith down --volumes` removes it.\n",
+     kith_volume_create},
+    {"volume import", "NAME [SOURCE]", 1, 2, F(STACK) | F(HOST) | F(FROM_DOCKER),
+     "create a volume from existing files",
+     "SOURCE is a local directory, a tar archive, or - for one on standard input. With --from-docker it is a volume of the\n"
+     "local Docker, by default the one called NAME; reading that needs root. Owners, modes and times are kept. Stop\n"
+     "whatever writes to the files first. An existing volume is never overwritten.\n",
+     kith_volume_import},
+    {"volume move", "NAME [HOST]", 1, 2, F(EMPTY),
+     "move a volume and everything that mounts it to another host",
+     "The files are copied while the services run. Then the services stop, the last changes are copied, and they start on\n"
+     "the new host. If they do not become healthy there, everything moves back. The command waits for the result, and the\n"
+     "move goes on without it. Naming the present host cancels a move.\n"
+     "If the volume's host is down permanently, --empty lets the services start with empty volumes.\n",
+     kith_volume_move},
+    {"volume rm", "NAME...", 1, CHANGE_NAMES_MAX, 0, "delete volumes with their files",
+     "A volume that a service mounts is refused, even if that service is stopped.\n",
+     kith_volume_rm},
+};
+
+const struct verb_table verbs_of_volumes = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -1,0 +1,144 @@
+#include "control/catalog/volumes.h"
+
+#include "control/catalog/catalog.h"
+#include "wire/gen/batch.h"
+
+void volumes_deinit(struct volumes *all)
+{
+    arena_deinit(&all->mem);
+}
+
+bool volumes_load(struct volumes *all, const struct state *state)
+{
+    const struct row *row = state_get(state, TABLE_ID_DECISION, bytes_str(VOLUMES_KEY));
+    struct decision_row decision;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (!row || decision_row_decode(&decision, arena_bytes(&mem, row->value), &mem, &err) != 0) {
+        arena_deinit(&mem);
+        return false;
+    }
+    volumes_deinit(all);
+    *all = (struct volumes){decision.number, decision.volumes, decision.volumes_n, mem};
+    return true;
+}
+
+const struct volume *volumes_find(const struct volumes *all, struct bytes name)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        if (all->items[k].state != VOLUME_STATE_REMOVING && bytes_equal(all->items[k].name, name))
+            return &all->items[k];
+    }
+    return NULL;
+}
+
+const struct volume *volumes_get(const struct volumes *all, const struct ulid *id)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        if (ulid_equal(&all->items[k].id, id))
+            return &all->items[k];
+    }
+    return NULL;
+}
+
+bool volume_is_left_on(const struct volume *v, const struct ulid *node)
+{
+    for (uint32_t k = 0; k < v->leftovers_n; k++) {
+        if (ulid_equal(&v->leftovers[k], node))
+            return true;
+    }
+    return false;
+}
+
+const struct mount_spec *volumes_next_mount(const struct service_spec *spec,
+                                            const struct mount_spec *after)
+{
+    if (!spec || !spec->container.mounts_n)
+        return NULL;
+    const struct mount_spec *end = spec->container.mounts + spec->container.mounts_n;
+
+    for (const struct mount_spec *m = after ? after + 1 : spec->container.mounts; m < end; m++) {
+        if (m->kind == MOUNT_KIND_VOLUME)
+            return m;
+    }
+    return NULL;
+}
+
+bool spec_mounts_volume(const struct service_spec *spec, struct bytes name)
+{
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        if (bytes_equal(m->volume, name))
+            return true;
+    }
+    return false;
+}
+
+static void add_name(struct volume_group *group, struct bytes name)
+{
+    for (uint32_t k = 0; k < group->names_n; k++) {
+        if (bytes_equal(group->names[k], name))
+            return;
+    }
+    group->names[group->names_n++] = name;
+}
+
+struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem)
+{
+    struct user {
+        const struct service *service;
+        const struct service_spec *spec;
+        bool tied;
+    } *users = arena_array(mem, c->known + 1, sizeof(*users));
+    uint32_t users_n = 0, mounts_n = 1;
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec =
+            s->known && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
+
+        if (spec_has_volumes(spec)) {
+            users[users_n++] = (struct user){s, spec, false};
+            mounts_n += spec->container.mounts_n;
+        }
+    }
+    struct volume_group group = {.services =
+                                     arena_array(mem, users_n + 1, sizeof(const struct service *)),
+                                 .names = arena_array(mem, mounts_n, sizeof(struct bytes))};
+
+    add_name(&group, name);
+    for (uint32_t next = 0; next < group.names_n; next++) {
+        for (struct user *u = users; u < users + users_n; u++) {
+            if (u->tied || !spec_mounts_volume(u->spec, group.names[next]))
+                continue;
+            u->tied = true;
+            VOLUME_MOUNTS_FOREACH (m, u->spec)
+                add_name(&group, m->volume);
+        }
+    }
+    for (const struct user *u = users; u < users + users_n; u++) {
+        if (u->tied)
+            group.services[group.services_n++] = u->service;
+    }
+    return group;
+}
+
+const struct volume *volumes_anchor(const struct catalog *c, const struct service_spec *spec)
+{
+    const struct volume *found = NULL;
+    struct arena mem = {0};
+
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        if (!found)
+            found = volumes_find(&c->volumes, m->volume);
+    }
+    if (found || !c->volumes.count || !spec_has_volumes(spec))
+        return found;
+    struct volume_group group = volumes_group(c, volumes_next_mount(spec, NULL)->volume, &mem);
+
+    for (uint32_t k = 0; !found && k < group.names_n; k++)
+        found = volumes_find(&c->volumes, group.names[k]);
+    arena_deinit(&mem);
+    return found;
+}

@@ -1,0 +1,71 @@
+#include "control/commands/vet_volumes.h"
+
+#include "base/volume_names.h"
+
+static bool vet_digests(const struct service_spec *spec, struct buf *why)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n && !why->len; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+        struct bytes blob = m->kind == MOUNT_KIND_CONTENT ? m->content : m->seed;
+
+        if (blob.len && !blob_digest_ok(blob))
+            buf_printf(why,
+                       "the mount at " BYTES_FMT " names the local path " BYTES_FMT
+                       ", which only `kith apply` and `kith deploy` can upload",
+                       BYTES_ARG(m->at), BYTES_ARG(blob));
+    }
+    return !why->len;
+}
+
+static bool vet_mounts(const struct catalog *c, const struct service_spec *spec, uint32_t *new_n,
+                       struct buf *why)
+{
+    const struct volume *first = NULL;
+
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        const struct volume *v = volumes_find(&c->volumes, m->volume);
+
+        first = first ? first : v;
+        if (spec->every_host)
+            buf_printf(why,
+                       "it runs on every host, but the volume " BYTES_FMT
+                       " is on one: give each instance its own directory",
+                       BYTES_ARG(m->volume));
+        else if (!v && m->must_exist)
+            buf_printf(why,
+                       "the external volume " BYTES_FMT
+                       " does not exist: `kith volume create " BYTES_FMT "` makes it",
+                       BYTES_ARG(m->volume), BYTES_ARG(m->volume));
+        else if (!v && c->volumes.count + ++*new_n > VOLUMES_MAX)
+            buf_printf(why, "a cluster has at most %u volumes: remove some", VOLUMES_MAX);
+        else if (v && v->stack.len && !m->must_exist && !bytes_equal(v->stack, spec->stack.name))
+            buf_printf(why,
+                       "the volume " BYTES_FMT " belongs to the stack " BYTES_FMT
+                       ": declare it as external to share it",
+                       BYTES_ARG(v->name), BYTES_ARG(v->stack));
+        else if (v && !ulid_equal(volume_destination(v), volume_destination(first)))
+            buf_printf(why,
+                       "it mounts " BYTES_FMT " on " BYTES_FMT " and " BYTES_FMT " on " BYTES_FMT
+                       ": bring them to one host with `kith volume move`",
+                       BYTES_ARG(first->name), BYTES_ARG(node_called(c, volume_destination(first))),
+                       BYTES_ARG(v->name), BYTES_ARG(node_called(c, volume_destination(v))));
+        if (why->len)
+            return false;
+    }
+    return true;
+}
+
+bool vet_volumes(const struct catalog *c, const struct apply *request, struct vet_error *err)
+{
+    uint32_t new_n = 0;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+
+        if (!vet_digests(spec, &err->text) || !vet_mounts(c, spec, &new_n, &err->text)) {
+            err->service = spec->name;
+            return false;
+        }
+    }
+    return true;
+}

@@ -1,0 +1,64 @@
+#include "control/host/preflight.h"
+
+#include "control/common/context.h"
+
+uint64_t preflight_ask(struct context *c, struct turn *t, const struct service_spec *spec)
+{
+    struct buf encoded = {0};
+
+    if (spec)
+        run_intent_encode(&encoded, &(struct run_intent){.argv = spec->argv,
+                                                         .argv_n = spec->argv_n ? 1 : 0,
+                                                         .user = spec->user,
+                                                         .container = spec->container,
+                                                         .artifact = spec->artifact});
+    effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
+                                         .wait = state_unstored(t->state),
+                                         .move_data = {.number = ++c->transfers,
+                                                       .pass = DATA_PASS_PROBE,
+                                                       .service = bytes_str("probe"),
+                                                       .slot = bytes_str("0"),
+                                                       .user = bytes_str("root"),
+                                                       .probe = buf_bytes(&encoded)}});
+    buf_deinit(&encoded);
+    return c->transfers;
+}
+
+bool preflight_allows(struct context *c, struct turn *t, struct local *i, const struct service *s,
+                      kith_time *at_us)
+{
+    const struct service_spec *next = service_spec(&c->catalog, s);
+    struct probed *p = &i->probed;
+
+    /* Other services count on a version that cannot start to fail, and be rolled back. */
+    if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec) ||
+        (!next->stack.name.len && !spec_has_volumes(next)))
+        return true;
+    if (!ulid_equal(&p->version, &s->row.spec))
+        *p = (struct probed){.version = s->row.spec};
+    if (!p->passed && !p->number && t->now_us >= p->retry_us)
+        p->number = preflight_ask(c, t, next);
+    if (!p->passed && !p->number)
+        *at_us = kith_time_min(*at_us, p->retry_us);
+    return p->passed;
+}
+
+void preflight_answered(struct locals *locals, struct context *c, struct turn *t,
+                        const struct event_data_moved *e)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->probed.number != e->number)
+            continue;
+        i->probed.number = 0;
+        i->probed.passed = !e->why.len;
+        i->probed.retry_us = t->now_us + PREFLIGHT_RETRY;
+        if (e->why.len) {
+            local_say(i, "keeps running, because the new version could not start: " BYTES_FMT,
+                      BYTES_ARG(e->why));
+            local_write(c, t, i);
+        }
+    }
+}

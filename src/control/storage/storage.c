@@ -1,0 +1,111 @@
+#include "control/storage/storage.h"
+
+#include "control/catalog/service_status.h"
+#include "control/storage/volume_home.h"
+#include "control/storage/volume_list.h"
+#include "control/storage/volume_move.h"
+#include "state/journal.h"
+
+void storage_deinit(struct storage *s)
+{
+    blobs_deinit(&s->blobs);
+    tasks_deinit(&s->tasks);
+    volume_requests_deinit(&s->requests);
+}
+
+static void report(const struct context *c, struct turn *t, const struct volume *v,
+                   const struct volume *before)
+{
+    if (before && before->state == v->state && bytes_equal(before->note, v->note))
+        return;
+    journal_add(t->journal, t->wall_us / KITH_MS, "volume", v->name,
+                "%s on " BYTES_FMT "%s" BYTES_FMT, volume_state_name(v->state),
+                BYTES_ARG(node_called(&c->catalog, &v->home)), v->note.len ? ": " : "",
+                BYTES_ARG(v->note));
+}
+
+void storage_load(struct context *c, struct turn *t)
+{
+    struct volumes *all = &c->catalog.volumes, next = {0};
+    struct service *s;
+
+    if (!volumes_load(&next, t->state))
+        return;
+    for (uint32_t k = 0; c->awake && k < next.count; k++)
+        report(c, t, &next.items[k], volumes_get(all, &next.items[k].id));
+    volumes_deinit(all);
+    *all = next;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (s->known && spec_has_volumes(service_spec(&c->catalog, s)))
+            catalog_touch(&c->catalog, s);
+    }
+    c->dirty = true;
+}
+
+void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row)
+{
+    if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
+        storage_load(c, t);
+    if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
+        s->blobs.counted = false;
+    if (row->table == TABLE_ID_STORED && row->key.len > 2 * sizeof(struct ulid)) {
+        s->blobs.counted = false;
+        c->dirty = true;
+    }
+}
+
+bool storage_handles(uint32_t kind)
+{
+    return kind == WIRE_CHANGE_VOLUME || kind == WIRE_GET_VOLUMES || kind == WIRE_PUT_BLOB ||
+           kind == WIRE_GET_BLOB || kind == WIRE_PROPOSE_VOLUMES;
+}
+
+void storage_receive(struct storage *s, struct key_store *store, struct context *c, struct turn *t,
+                     const struct incoming *in)
+{
+    switch (in->envelope->kind) {
+    case WIRE_CHANGE_VOLUME:
+        volume_requests_take(&s->requests, c, t, in);
+        c->dirty = true;
+        break;
+    case WIRE_GET_VOLUMES:
+        volume_list_answer(c, t, in);
+        break;
+    case WIRE_PUT_BLOB:
+        blobs_put(&s->blobs, c, t, in);
+        break;
+    case WIRE_GET_BLOB:
+        blobs_get(c, t, in);
+        break;
+    default:
+        volume_draft_receive(store, c, t, in->payload);
+    }
+}
+
+void storage_answered(struct storage *s, struct context *c, struct turn *t,
+                      const struct event_data_moved *e)
+{
+    if (!tasks_answered(&s->tasks, t, e))
+        (void)blobs_answered(&s->blobs, c, t, e);
+}
+
+void storage_settle(struct storage *s, struct key_store *store, struct place *place,
+                    const struct locals *locals, struct context *c, struct turn *t)
+{
+    struct volume_work w = {.context = c,
+                            .turn = t,
+                            .place = place,
+                            .locals = locals,
+                            .blobs = &s->blobs,
+                            .tasks = &s->tasks,
+                            .draft.base = &c->catalog.volumes,
+                            .at_us = KITH_NEVER};
+
+    volume_requests_settle(&s->requests, &w);
+    volume_move_settle(&w);
+    volume_home_settle(&w);
+    tasks_sweep(&s->tasks);
+    s->at_us = kith_time_min(w.at_us, volume_draft_propose(&w.draft, &s->proposals, store, c, t));
+    s->at_us = kith_time_min(s->at_us, blobs_settle(&s->blobs, c, t));
+}

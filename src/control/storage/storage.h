@@ -1,0 +1,32 @@
+#ifndef KITH_CONTROL_STORAGE_H
+#define KITH_CONTROL_STORAGE_H
+/* Named volumes and blobs together, as control.c calls them. catalog/volumes.h says what a volume is. */
+#include "control/storage/blobs.h"
+#include "control/storage/volume_requests.h"
+
+struct storage { /* a zeroed one is valid */
+    struct blobs blobs;
+    struct tasks tasks;
+    struct volume_requests requests;
+    struct volume_proposals proposals;
+    kith_time at_us;
+};
+
+void storage_deinit(struct storage *s);
+
+/* Takes the table of volumes as the state holds it now. */
+void storage_load(struct context *c, struct turn *t);
+/* Any row has changed. */
+void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row);
+
+bool storage_handles(uint32_t kind);
+void storage_receive(struct storage *s, struct key_store *store, struct context *c, struct turn *t,
+                     const struct incoming *in);
+void storage_answered(struct storage *s, struct context *c, struct turn *t,
+                      const struct event_data_moved *e);
+
+/* Sets s->at_us. */
+void storage_settle(struct storage *s, struct key_store *store, struct place *place,
+                    const struct locals *locals, struct context *c, struct turn *t);
+
+#endif

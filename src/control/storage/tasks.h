@@ -1,0 +1,54 @@
+#ifndef KITH_CONTROL_STORAGE_TASKS_H
+#define KITH_CONTROL_STORAGE_TASKS_H
+/*
+ * What this host has asked its shell to do for volumes, and what came of it.
+ *
+ * In every step the code that works on a volume asks for the tasks that the volume's state calls for. A task that nobody
+ * asked for is forgotten, and its answer is ignored. So all progress follows from the table of volumes, and a daemon that
+ * restarts repeats what it had not finished.
+ */
+#include "base/buf.h"
+#include "state/turn.h"
+
+enum task_kind {
+    TASK_CREATE,
+    TASK_PROBE,
+    TASK_COPY,
+    TASK_COPY_LAST,
+    TASK_FLUSH,
+    TASK_REMOVE,
+    TASK_MEASURE,
+    TASK_WAIT
+};
+enum task_state { TASK_NEW, TASK_RUNNING, TASK_DONE, TASK_FAILED };
+
+struct task {
+    struct task *next;
+    enum task_kind kind;
+    struct ulid subject; /* a volume, or a service */
+    struct ulid move;
+    enum task_state state;
+    bool wanted;
+    uint64_t number; /* of its effect */
+    uint32_t rounds; /* how often it has ended */
+    uint64_t bytes;
+    struct buf why;  /* it failed */
+    kith_time at_us; /* when it was first asked for, or last ended */
+};
+
+struct tasks { /* a zeroed one is valid and empty */
+    struct task *first;
+};
+
+void tasks_deinit(struct tasks *all);
+/* Valid until tasks_sweep(). */
+struct task *tasks_get(struct tasks *all, const struct turn *t, enum task_kind kind,
+                       const struct ulid *subject, const struct ulid *move);
+void task_run(struct task *task, uint64_t number);
+void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct bytes why);
+/* False: it was the answer to something else. */
+bool tasks_answered(struct tasks *all, const struct turn *t, const struct event_data_moved *e);
+/* Forgets those that were not asked for since the last call. */
+void tasks_sweep(struct tasks *all);
+
+#endif

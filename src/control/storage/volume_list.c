@@ -1,0 +1,91 @@
+#include "control/storage/volume_list.h"
+
+#include "control/catalog/service_status.h"
+#include "control/common/reply.h"
+#include "control/storage/stored_rows.h"
+
+#include <stdlib.h>
+
+static int compare_names(const void *a, const void *b)
+{
+    const struct volume_info *x = a, *y = b;
+    int order = bytes_compare(x->name, y->name);
+
+    return order ? order : ulid_compare(&x->id, &y->id);
+}
+
+static struct volume_info describe(const struct context *c, const struct turn *t,
+                                   const struct volume *v)
+{
+    const struct member *home = members_get(c->catalog.members, &v->home);
+    struct stored_row size;
+
+    return (struct volume_info){
+        .id = v->id,
+        .name = v->name,
+        .stack = v->stack,
+        .state = v->state,
+        .host = node_name(&c->catalog, &v->home),
+        .home = v->home,
+        .host_state = home ? home->state : MEMBER_STATE_UNKNOWN,
+        .target = ulid_is_zero(&v->target) ? bytes_str("") : node_name(&c->catalog, &v->target),
+        .bytes = stored_read(t, &v->home, ulid_bytes(&v->id), &size) ? size.bytes : 0,
+        .note = v->note,
+        .owner = v->service};
+}
+
+static void add_users(const struct catalog *c, struct volume_info *info,
+                      const struct service *const *users, uint32_t users_n, struct arena *mem)
+{
+    struct bytes *names = arena_array(mem, users_n + 1, sizeof(*names));
+
+    info->services = names;
+    for (uint32_t k = 0; k < users_n && info->services_n < VOLUME_INFO_SERVICES_MAX_ITEMS; k++) {
+        if (info->state != VOLUME_STATE_REMOVING &&
+            spec_mounts_volume(service_spec(c, users[k]), info->name))
+            names[info->services_n++] = users[k]->row.name;
+    }
+}
+
+static void answer(const struct context *c, struct turn *t, const struct incoming *in,
+                   const struct get_volumes *request, struct arena *mem)
+{
+    const struct volumes *all = &c->catalog.volumes;
+    const struct volume *named = volumes_find(all, request->name);
+    struct volume_info *infos = arena_array(mem, all->count + 1, sizeof(*infos));
+    const struct service *s,
+        **users = arena_array(mem, c->catalog.known + 1, sizeof(const struct service *));
+    uint32_t count = 0, users_n = 0;
+    struct buf out = {0};
+
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (all->count && service_kept(&c->catalog, s) &&
+            spec_has_volumes(service_spec(&c->catalog, s)))
+            users[users_n++] = s;
+    }
+    for (uint32_t k = 0; k < all->count; k++) {
+        if ((request->stack.len && !bytes_equal(request->stack, all->items[k].stack)) ||
+            (request->name.len && &all->items[k] != named))
+            continue;
+        infos[count] = describe(c, t, &all->items[k]);
+        add_users(&c->catalog, &infos[count++], users, users_n, mem);
+    }
+    qsort(infos, count, sizeof(*infos), compare_names);
+    volume_list_encode(&out, &(struct volume_list){.volumes = infos, .volumes_n = count});
+    reply_send(t, in, WIRE_VOLUME_LIST, &out);
+    buf_deinit(&out);
+}
+
+void volume_list_answer(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_volumes request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_volumes_decode(&request, in->payload, &mem, &err) != 0)
+        reply_bad(t, in, &err);
+    else
+        answer(c, t, in, &request, &mem);
+    arena_deinit(&mem);
+}

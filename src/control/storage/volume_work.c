@@ -1,0 +1,114 @@
+#include "control/storage/volume_work.h"
+
+#include "base/volume_names.h"
+#include "control/catalog/service_status.h"
+#include "control/placement/place.h"
+#include "control/storage/stored_rows.h"
+#include "wire/text.h"
+
+#include <stdarg.h>
+
+bool volume_work_is_due(struct volume_work *w, kith_time at_us)
+{
+    if (w->turn->now_us >= at_us)
+        return true;
+    w->at_us = kith_time_min(w->at_us, at_us);
+    return false;
+}
+
+void volume_work_transfer(struct volume_work *w, struct task *task, const struct volume *v,
+                          enum data_pass pass)
+{
+    task_run(task, stored_transfer(w->context, w->turn, VOLUMES_SERVICE,
+                                   (struct effect_move_data){.pass = pass,
+                                                             .slot = bytes_str(ulid_text(&v->id).s),
+                                                             .from = v->home,
+                                                             .data = v->id,
+                                                             .seed = v->seed,
+                                                             .keep_times = v->imported}));
+}
+
+void volume_work_note(struct volume_work *w, const struct volume *v, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    struct bytes note = wire_text_format(&w->draft.mem, VOLUME_NOTE_MAX, format, args);
+
+    va_end(args);
+    if (!bytes_equal(note, v->note))
+        volume_draft_edit(&w->draft, v)->note = note;
+}
+
+static bool is_placed_on(const struct service *s, const struct ulid *node)
+{
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        if (ulid_equal(&p->row.node, node))
+            return true;
+    }
+    return false;
+}
+
+static bool find_target(struct volume_work *w, const struct service *s, const struct ulid *wanted,
+                        struct ulid *ret)
+{
+    struct slot first = slot_ordinal(0);
+
+    return place_target(w->place, w->context, w->turn, catalog_get(&w->context->catalog, &s->id),
+                        &first, wanted, ret);
+}
+
+const struct service *volume_work_misfit(struct volume_work *w, const struct volume_group *group,
+                                         const struct ulid *node)
+{
+    struct ulid same;
+
+    for (uint32_t k = 0; k < group->services_n; k++) {
+        const struct service *s = group->services[k];
+
+        if (service_active(&w->context->catalog, s) && !is_placed_on(s, node) &&
+            !find_target(w, s, node, &same))
+            return s;
+    }
+    return NULL;
+}
+
+static bool is_candidate(struct volume_work *w, const struct volume_group *group,
+                         const struct ulid *except, const struct ulid *node)
+{
+    return !ulid_equal(node, except) && node_lives(&w->context->catalog, node) &&
+           !drains_has(&w->context->drains, node) && !volume_work_misfit(w, group, node);
+}
+
+static uint32_t count_on(const struct volume_work *w, const struct ulid *node)
+{
+    const struct volume *v;
+    uint32_t ret = 0;
+
+    VOLUMES_FOREACH (v, w)
+        ret += ulid_equal(volume_destination(v), node);
+    return ret;
+}
+
+bool volume_work_choose(struct volume_work *w, const struct volume_group *group,
+                        const struct ulid *except, struct ulid *ret)
+{
+    const struct members *all = w->context->catalog.members;
+    uint32_t fewest = UINT32_MAX;
+
+    if (group->services_n && find_target(w, group->services[0], /* wanted= */ NULL, ret) &&
+        is_candidate(w, group, except, ret))
+        return true;
+    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+        uint32_t count = count_on(w, &m->id);
+
+        if (count < fewest && is_candidate(w, group, except, &m->id)) {
+            fewest = count;
+            *ret = m->id;
+        }
+    }
+    return fewest != UINT32_MAX;
+}

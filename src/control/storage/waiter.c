@@ -1,0 +1,22 @@
+#include "control/storage/waiter.h"
+
+#include "state/state.h"
+
+void waiter_fail(const struct waiter *w, struct turn *t, enum fail_code code, struct bytes why)
+{
+    struct incoming in = {.route = w->route,
+                          .envelope = &(struct envelope){.correlation = w->correlation}};
+
+    turn_fail(t, &in, code, BYTES_FMT, BYTES_ARG(why));
+}
+
+void waiter_done(const struct waiter *w, struct turn *t, struct bytes text)
+{
+    struct incoming in = {.route = w->route,
+                          .envelope = &(struct envelope){.correlation = w->correlation}};
+    struct buf payload = {0};
+
+    done_encode(&payload, &(struct done){.text = text});
+    turn_reply(t, &in, WIRE_DONE, buf_bytes(&payload), state_unstored(t->state));
+    buf_deinit(&payload);
+}

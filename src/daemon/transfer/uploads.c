@@ -1,0 +1,162 @@
+#include "daemon/transfer/uploads.h"
+
+#include "base/mem.h"
+#include "base/volume_names.h"
+#include "daemon/lineage.h"
+#include "daemon/transfer/folder.h"
+#include "daemon/transfer/move.h"
+#include "os/clock.h"
+#include "runtime/rundir.h"
+#include "runtime/storage_layout.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct upload {
+    uint64_t id, received;
+    struct bytes digest;
+    struct folder folder;
+    int fd;
+    crypto_hash_sha256_state hash;
+    kith_time last_us;
+    struct arena mem;
+};
+
+static void drop(struct upload **slot)
+{
+    if (!*slot)
+        return;
+    if ((*slot)->fd >= 0)
+        close((*slot)->fd);
+    arena_deinit(&(*slot)->mem);
+    mem_free(*slot);
+    *slot = NULL;
+}
+
+/* That of the upload, else a free one, else NULL. */
+static struct upload **find(struct uploads *all, uint64_t id)
+{
+    struct upload **vacant = NULL;
+
+    for (struct upload **slot = all->items; slot < all->items + UPLOADS_MAX; slot++) {
+        if (*slot && (*slot)->id == id)
+            return slot;
+        if (!*slot)
+            vacant = slot;
+    }
+    return vacant;
+}
+
+static struct upload *begin(const char *data, const struct effect_blob *part, struct buf *why)
+{
+    struct upload *u = mem_alloc(sizeof(*u));
+
+    u->id = part->upload;
+    u->digest = arena_bytes(&u->mem, part->digest);
+    u->fd = -1;
+    crypto_hash_sha256_init(&u->hash);
+    if (folder_init(&u->folder, data, bytes_str(BLOBS_SERVICE), part->digest, "", &u->mem, why) !=
+        0)
+        return u;
+    u->folder.incoming = arena_printf(&u->mem, "%s/.upload", u->folder.service);
+    if (folder_make(&u->folder, why) != 0)
+        return u;
+    u->fd = open(u->folder.incoming, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (u->fd < 0)
+        buf_printf(why, "cannot create a file in %s: %s", u->folder.incoming, strerror(errno));
+    return u;
+}
+
+static void append(struct upload *u, struct bytes data, struct buf *why)
+{
+    uint64_t left;
+
+    if (folder_is_tight(&u->folder, MOVE_RESERVE_SHARE, MOVE_RESERVE_MAX, &left)) {
+        buf_printf(why, "the host has only %llu MiB free, which it needs itself",
+                   (unsigned long long)(left >> 20));
+        return;
+    }
+    errno = ENOSPC; /* what a short write means */
+    if (data.len && write(u->fd, data.data, data.len) != (ssize_t)data.len) {
+        buf_printf(why, "cannot write to %s: %s", u->folder.incoming, strerror(errno));
+        return;
+    }
+    /* Else the final fsync() of a large blob would stall this thread's streams. */
+    (void)sync_file_range(u->fd, (off_t)u->received, (off_t)data.len, SYNC_FILE_RANGE_WRITE);
+    crypto_hash_sha256_update(&u->hash, data.data, data.len);
+    u->received += data.len;
+    u->last_us = clock_now_us();
+}
+
+static void complete(struct upload *u, struct buf *why)
+{
+    uint8_t sum[crypto_hash_sha256_BYTES];
+    char hex[BLOB_DIGEST_LEN + 1];
+    struct lineage_found found;
+    struct ulid lineage = blob_lineage(u->digest);
+    const char *file = arena_printf(&u->mem, "%s/" STORAGE_BLOB_FILE, u->folder.incoming);
+
+    crypto_hash_sha256_final(&u->hash, sum);
+    if (!bytes_equal_str(u->digest, sodium_bin2hex(hex, sizeof(hex), sum, sizeof(sum)))) {
+        buf_printf(why, "the files changed while they were uploaded: their digest is now %s", hex);
+        return;
+    }
+    if (access(arena_printf(&u->mem, "%s/" STORAGE_BLOB_FILE, u->folder.place), F_OK) == 0 ||
+        folder_make(&u->folder, why) != 0)
+        return;
+    (void)unlink(file); /* left by a crash */
+    if (fsync(u->fd) != 0 ||
+        linkat(AT_FDCWD, arena_printf(&u->mem, "/proc/self/fd/%d", u->fd), AT_FDCWD, file,
+               AT_SYMLINK_FOLLOW) != 0 ||
+        rundir_sync(u->folder.incoming) != 0)
+        buf_printf(why, "cannot store %s: %s", file, strerror(errno));
+    else
+        (void)lineage_settle(u->folder.incoming, u->folder.place, &lineage, &found, why);
+}
+
+void uploads_write(struct uploads *all, const char *data, const struct effect_blob *part,
+                   struct buf *why)
+{
+    struct upload **slot = find(all, part->upload);
+
+    if (!slot) {
+        buf_printf(why, "the host is receiving %d other uploads: try again", UPLOADS_MAX);
+        return;
+    }
+    if (part->offset == 0) {
+        drop(slot);
+        *slot = begin(data, part, why);
+    } else if (!*slot || (*slot)->received != part->offset ||
+               !bytes_equal((*slot)->digest, part->digest)) {
+        buf_str(why, "the upload was interrupted: try again");
+    }
+    if (!why->len)
+        append(*slot, part->data, why);
+    if (!why->len && (*slot)->received == part->size)
+        complete(*slot, why);
+    if (why->len || (*slot)->received >= part->size)
+        drop(slot);
+}
+
+kith_time uploads_expire(struct uploads *all, kith_time now_us)
+{
+    kith_time at_us = KITH_NEVER;
+
+    for (struct upload **slot = all->items; slot < all->items + UPLOADS_MAX; slot++) {
+        if (*slot && now_us >= (*slot)->last_us + UPLOADS_IDLE_US)
+            drop(slot);
+        if (*slot)
+            at_us = kith_time_min(at_us, (*slot)->last_us + UPLOADS_IDLE_US);
+    }
+    return at_us;
+}
+
+void uploads_deinit(struct uploads *all)
+{
+    (void)uploads_expire(all, KITH_NEVER);
+}

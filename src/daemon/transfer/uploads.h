@@ -1,0 +1,29 @@
+#ifndef KITH_DAEMON_UPLOADS_H
+#define KITH_DAEMON_UPLOADS_H
+/*
+ * EFFECT_BLOB: writes the blobs that clients upload (runtime/storage_layout.h).
+ *
+ * The parts go into a file without a name, so an upload that breaks off leaves nothing, even after a crash. The file gets
+ * its name when it is complete, has the stated digest and is on disk. The reserve of move.h is kept free.
+ */
+#include "base/buf.h"
+#include "wire/effect.h"
+
+#define UPLOADS_MAX     16
+#define UPLOADS_IDLE_US (2 * KITH_MIN)
+
+struct upload;
+
+struct uploads { /* a zeroed one is valid */
+    struct upload *items[UPLOADS_MAX];
+};
+
+/* `data` is the daemon's directory. On an error *why is set and the upload is dropped. */
+void uploads_write(struct uploads *all, const char *data, const struct effect_blob *part,
+                   struct buf *why);
+
+/* Drops those that have been idle for too long. Returns when to call it again. */
+kith_time uploads_expire(struct uploads *all, kith_time now_us);
+void uploads_deinit(struct uploads *all);
+
+#endif

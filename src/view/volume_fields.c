@@ -1,0 +1,40 @@
+#include "view/volume_fields.h"
+
+#include "wire/gen/volume.h"
+
+static json_t *size(const void *item)
+{
+    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    double amount = (double)((const struct volume_info *)item)->bytes / 1024;
+    size_t unit = 0;
+
+    if (amount <= 0)
+        return json_null();
+    for (; amount >= 1024; unit++)
+        amount /= 1024;
+    return json_sprintf("%.*f %s", unit && amount < 100, amount, units[unit]);
+}
+
+/* A volume that nothing can reach is not shown as ready. */
+static json_t *state(const void *item)
+{
+    const struct volume_info *v = item;
+    bool down = v->host_state != MEMBER_STATE_ALIVE && v->host_state != MEMBER_STATE_SUSPECT;
+
+    return json_string(down && v->state != VOLUME_STATE_REMOVING ? "unavailable"
+                                                                 : volume_state_name(v->state));
+}
+
+static const struct column volume_items[] = {
+    {.name = "name", .title = "NAME", .field = "name"},
+    {.name = "id", .title = "ID", .wide = true, .field = "id"},
+    {.name = "stack", .title = "STACK", .field = "stack"},
+    {.name = "host", .title = "HOST", .field = "host"},
+    {.name = "state", .title = "STATE", .as = COLUMN_MADE, .make = state},
+    {.name = "target", .title = "MOVES TO", .field = "target"},
+    {.name = "bytes", .field = "bytes"},
+    {.title = "SIZE", .as = COLUMN_MADE, .make = size},
+    {.name = "services", .title = "SERVICES", .field = "services"},
+    {.name = "note", .title = "NOTE", .field = "note"},
+};
+COLUMNS(volume, volume_info);
