@@ -44,6 +44,16 @@ static bool is_of_loopback(const char *reference)
            strncmp(reference, "127.", 4) == 0;
 }
 
+/* skopeo refuses NAME:TAG@DIGEST. As for Docker, the digest counts. */
+static const char *registry_source(const char *reference, struct arena *mem)
+{
+    const char *at = strchr(reference, '@');
+    const char *tag = at != NULL ? memrchr(reference, ':', (size_t)(at - reference)) : NULL;
+    if (tag == NULL || memchr(tag, '/', (size_t)(at - tag)) != NULL)
+        return arena_printf(mem, "docker://%s", reference);
+    return arena_printf(mem, "docker://%.*s%s", (int)(tag - reference), reference, at);
+}
+
 static int download(struct fetch *f)
 {
     const char *name = arena_str(&f->mem, f->reference);
@@ -54,7 +64,7 @@ static int download(struct fetch *f)
                                 "--quiet",
                                 is_of_loopback(name) ? "--src-tls-verify=false"
                                                      : "--src-tls-verify=true",
-                                arena_printf(&f->mem, "%s%s", layout ? "" : "docker://", name),
+                                layout ? name : registry_source(name, &f->mem),
                                 arena_printf(&f->mem, "oci:%s:image", f->layout),
                                 NULL};
     return fetch_patiently(f, &(struct tool){.argv = argv, .folder = f->fresh});
