@@ -2084,7 +2084,7 @@ paths:
       tags: [services]
       summary: Remove all services of a stack. Once they are gone, a second request removes the stack itself.
       parameters:
-      - {name: volumes, in: query, description: Also remove its volumes and other data., schema: {type: boolean}}
+      - {name: volumes, in: query, description: Also remove the data of its replicas. Named volumes are removed under /volumes., schema: {type: boolean}}
       - {$ref: '#/components/parameters/timeout'}
       responses:
         '202':

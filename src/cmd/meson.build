@@ -120,6 +120,7 @@ kith_files = files(
     'kith/deploy_wait.c',
     'kith/diff.c',
     'kith/digests.c',
+    'kith/docker_volumes.c',
     'kith/one_off.c',
     'kith/short_names.c',
     'kith/stacks.c',

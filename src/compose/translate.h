@@ -22,6 +22,7 @@ struct translate_options {
 struct local_mount {
     struct mount_spec *mount;
     const char *path;
+    const struct service_spec *owner;
     struct local_mount *next;
 };
 

@@ -38,7 +38,7 @@ static void pack_from(struct translation *t, struct mount_spec *mount, const cha
 {
     struct local_mount *local = arena_alloc(t->mem, sizeof(*local));
 
-    *local = (struct local_mount){mount, path, t->result->local};
+    *local = (struct local_mount){mount, path, t->spec, t->result->local};
     t->result->local = local;
 }
 

@@ -31,7 +31,8 @@ class Project:
         (self.path / ".env").write_text("".join("%s=%s\n" % pair for pair in variables.items()))
 
     def kith(self, *words, status=0, token=None):
-        env = {**os.environ, "KITH_DIR": self.cluster.operator, **({"KITH_TOKEN": token} if token else {})}
+        env = {**os.environ, "KITH_DIR": self.cluster.operator, "PATH": "%s:%s" % (self.path, os.environ["PATH"]),
+               **({"KITH_TOKEN": token} if token else {})}
         done = subprocess.run([self.cluster.program("kith"), "-a", self.cluster.peers[0].socket, *words], cwd=self.path, env=env,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=240, check=False)
         expect("kith %s: %s%s" % (" ".join(words), done.stdout, done.stderr), done.returncode, status)
@@ -188,6 +189,49 @@ def projects_stay_apart(cluster):
     blog.kith("down", "--volumes")
 
 
+def local_files_are_shipped_and_directories_seed_volumes(cluster):
+    """A file is shipped with the version. A writable directory fills a shared volume once, which outlives `down`."""
+    p = Project(cluster, "files", """services:
+  writer: {<<: *base, volumes: [./app.conf:/etc/app.conf, ./data:/data, "named:/named"], configs: [conf]}
+  reader: {<<: *base, volumes: ["./data:/data:ro", "./data/seed:/seed:ro", "named:/named:ro"]}
+volumes: {named: }
+configs: {conf: {file: app.conf}}
+""")
+    (p.path / "data").mkdir()
+    (p.path / "data/seed").write_text("seed")
+    (p.path / "app.conf").write_text("one")
+    p.kith("deploy")
+    expect("the files", p.inside("writer", "cat /etc/app.conf /conf /data/seed; echo rows > /data/rows; echo x > /named/x"), "oneoneseed")
+    expect("what the reader sees", p.inside("reader", "cat /data/rows /named/x /seed").split(), ["rows", "x", "seed"])
+    expect("the plan of the same files", {step[0] for step in p.plan().values()}, {"unchanged"})
+    (p.path / "app.conf").write_text("two")
+    (p.path / "data/seed").write_text("changed")
+    p.kith("deploy")
+    expect("after local changes", p.inside("writer", "cat /etc/app.conf /data/seed"), "twoseed")
+    p.kith("down")
+    p.kith("deploy")
+    expect("after down", p.inside("reader", "cat /data/rows /named/x").split(), ["rows", "x"])
+    p.kith("down", "--volumes")
+    p.kith("deploy")
+    expect("after down --volumes", p.inside("reader", "ls /data; ls /named; cat /seed").split(), ["seed", "changed"])
+    p.kith("down", "--volumes")
+
+
+def volumes_of_the_local_docker_are_not_overlooked(cluster):
+    """A first deploy asks what to do about a volume that Docker has, and can copy it."""
+    p = Project(cluster, "moved", "services: {db: {<<: *base, volumes: ['rows:/rows']}}\nvolumes: {rows: }")
+    (p.path / "old").mkdir()
+    (p.path / "old/table").write_text("from docker")
+    docker = p.path / "docker"
+    docker.write_text('#!/bin/sh\ncase "$1 $2" in "volume ls") echo moved_rows;; "volume inspect") echo "local 0 %s/old";; esac\n' % p.path)
+    docker.chmod(0o755)
+    has(p.kith("deploy", status=1), "moved_rows", "--import-volumes")
+    p.kith("deploy", "--import-volumes")
+    expect("its data", p.inside("db", "cat /rows/table"), "from docker")
+    p.kith("deploy")
+    p.kith("down", "--volumes")
+
+
 def a_tag_keeps_its_digest(cluster):
     """All replicas run one digest. A moved tag counts only with --pull, and a redeploy needs no registry."""
     registry = images.Registry(cluster.folder, cluster.address(1) + ":5000")
@@ -197,6 +241,8 @@ def a_tag_keeps_its_digest(cluster):
     registry.push(cluster.layout, "volume", "app:1")
     expect("a moved tag", p.plan()["app"][0], "unchanged")
     expect("with --pull", "digest" in p.plan("--pull")["app"][1], True)
+    p.kith("scale", "app", "2", "--wait", "--timeout", "120s")
+    expect("what the replicas run", [p.inside("app/%d" % slot, "cat /kind") for slot in (0, 1)], ["plain"] * 2)
     p.set(TAG="1@" + digest)
     expect("NAME:TAG@DIGEST", json.loads(p.kith("deploy", "-o", "json"))[0]["digest"], digest)
     (p.path / "side.yaml").write_text("service: side\nstack: tags\ncount: 0\nrun: {image: '%s/app:1'}" % registry.addr)
@@ -252,6 +298,7 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, passwords_are_sealed_with_the_version, depends_on_orders_deploys, projects_stay_apart,
+                         local_files_are_shipped_and_directories_seed_volumes, volumes_of_the_local_docker_are_not_overlooked,
                          a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other))
 
 

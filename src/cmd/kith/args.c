@@ -139,6 +139,8 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_REMOVE_ORPHANS] = {"remove-orphans", 0, FLAG_SWITCH, NULL,
                              "remove services that are no longer in the file"},
     [FLAG_PULL] = {"pull", 0, FLAG_SWITCH, NULL, "resolve the tags of all images again"},
+    [FLAG_IMPORT_VOLUMES] = {"import-volumes", 0, FLAG_SWITCH, NULL,
+                             "copy the project's volumes from the local Docker"},
     [FLAG_DETACH] = {"detach", 'd', FLAG_SWITCH, NULL, "do not wait for the services"},
     [FLAG_VOLUMES] = {"volumes", 0, FLAG_SWITCH, NULL,
                       "also remove its volumes and other data, permanently"},

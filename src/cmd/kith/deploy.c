@@ -2,6 +2,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/compose.h"
 #include "cmd/kith/deploy_wait.h"
+#include "cmd/kith/docker_volumes.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/stacks.h"
 #include "cmd/kith/upload.h"
@@ -92,8 +93,7 @@ static int prepare(struct kith *k, struct deploying *d)
     if (compose_report(&d->c, NOT_DEPLOYED))
         return KITH_FAILED;
     for (const struct local_mount *m = d->services.local; m; m = m->next) {
-        if (upload_mount(k, m->mount, m->path,
-                         &(struct service_spec){.name = name, .stack.name = name}) != KITH_DONE)
+        if (upload_mount(k, m->mount, m->path, m->owner))
             return KITH_FAILED;
     }
     struct bytes *inactive = arena_array(&d->mem, d->project.inactive->count, sizeof(*inactive));
@@ -180,6 +180,8 @@ int kith_deploy(struct kith *k)
         status = prepare(k, &d);
     if (status == KITH_DONE)
         status = show_plan(k, &d);
+    if (status == KITH_DONE)
+        status = docker_volumes_settle(k, d.services.specs, d.services.count);
     if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
         status = commit(k, &d);
     arena_deinit(&d.mem);

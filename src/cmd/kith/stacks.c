@@ -10,7 +10,8 @@
 #include "view/stack_fields.h"
 #include "view/view_table.h"
 
-#define DOWN_TIMEOUT_MS 300000
+#define DOWN_TIMEOUT_MS     300000
+#define MAJORITY_TIMEOUT_MS 30000
 
 struct stack_choice stacks_choose(const struct kith *k, struct arena *mem)
 {
@@ -98,6 +99,16 @@ static int remove_stack(struct kith *k, struct bytes name, bool volumes)
     return ask_and_show(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, VIEW_ONE);
 }
 
+static int remove_volumes(struct kith *k, struct bytes stack)
+{
+    struct change_volume request = {
+        .id = ask_fresh_id(), .action = VOLUME_ACTION_REMOVE, .stack = stack};
+    int status;
+
+    (void)ask_long(k, WIRE_CHANGE_VOLUME, &request, WIRE_DONE, MAJORITY_TIMEOUT_MS, &status);
+    return status;
+}
+
 /* Data are removed only after everything that writes to them has stopped. */
 static int take_down(struct kith *k, const struct stack_info *stack, struct arena *mem)
 {
@@ -111,6 +122,8 @@ static int take_down(struct kith *k, const struct stack_info *stack, struct aren
     if (stack->services_n && ask(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, &status))
         status =
             wait_for_services(k, &wait, ask_now() + ask_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
+    if (status == KITH_DONE && args_has(&k->args, FLAG_VOLUMES) && stack->volumes_n)
+        status = remove_volumes(k, stack->name);
     return status ? status : remove_stack(k, stack->name, args_has(&k->args, FLAG_VOLUMES));
 }
 

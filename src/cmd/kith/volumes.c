@@ -128,8 +128,8 @@ static int import(struct kith *k, const char *source, struct change_volume reque
     return status == KITH_DONE ? create(k, request) : status;
 }
 
-static int volume_import_from_docker(struct kith *k, const char *docker_volume, struct bytes name,
-                                     struct bytes stack, struct bytes host)
+int volume_import_from_docker(struct kith *k, const char *docker_volume, struct bytes name,
+                              struct bytes stack, struct bytes host)
 {
     const char *filter = arena_printf(&k->mem, "--filter=volume=%s", docker_volume);
     struct buf found = {0}, users = {0};

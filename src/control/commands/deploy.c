@@ -505,6 +505,18 @@ static void release(struct draft *r, enum stack_row_kind kind, struct bytes stac
         stack_row_delete(&r->control->context, r->turn, kind, names.items[k]);
 }
 
+/* Named volumes are removed by a majority, in a request of their own. */
+static bool has_volumes(const struct catalog *c, struct bytes stack)
+{
+    for (uint32_t k = 0; k < c->volumes.count; k++) {
+        const struct volume *v = &c->volumes.items[k];
+
+        if (v->state != VOLUME_STATE_REMOVING && bytes_equal(v->stack, stack))
+            return true;
+    }
+    return false;
+}
+
 /* The stack's row stays while services are stopping or data remain. `kith down` asks again when the services are gone. */
 static void take_down(struct draft *r, const struct stack_row *stack, bool volumes)
 {
@@ -516,16 +528,16 @@ static void take_down(struct draft *r, const struct stack_row *stack, bool volum
         return;
     }
     remove_services(r, members);
-    uint32_t data = slot_data(r, &stack->id, volumes) +
-                    stack_owned(r->turn->state, STACK_VOLUME, stack->name, &r->mem).count;
+    uint32_t slots = slot_data(r, &stack->id, volumes);
+    bool keeps = (slots && !volumes) || has_volumes(&c->catalog, stack->name);
 
-    if (volumes && data)
+    if (volumes && slots)
         r->altered.lasting = "it removed data";
     if (!members.count) {
         release(r, STACK_NETWORK, stack->name);
-        draft_say(r, volumes || !data ? "removes the stack" : "keeps the volumes of", stack->name);
+        draft_say(r, keeps ? "keeps the volumes of" : "removes the stack", stack->name);
     }
-    if (!members.count && (volumes || !data)) {
+    if (!members.count && !keeps) {
         release(r, STACK_VOLUME, stack->name);
         bundles_delete_keys(r->turn, stack->name);
         stack_row_delete(c, r->turn, STACK_ITSELF, stack->name);
