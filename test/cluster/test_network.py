@@ -95,8 +95,11 @@ class Echo:
             threading.Thread(target=serve, daemon=True).start()
 
     def datagrams(self):
-        while client := self.udp.recvfrom(2000)[1]:
-            self.udp.sendto(self.name, client)
+        try:
+            while client := self.udp.recvfrom(2000)[1]:
+                self.udp.sendto(self.name, client)
+        except OSError:
+            pass
 
     def streams(self):
         try:
