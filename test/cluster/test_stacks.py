@@ -89,6 +89,7 @@ secrets: {word: {environment: PASSWORD}}
     expect("the password in output", "s3cret" in said, False)
     expect("files with the password", files_with(cluster, "first-s3cret"), [])
 
+    expect("many commands in a row", {p.inside("db/0", "echo done") for _ in range(20)}, {"done"})
     pids = [i["pid"] for i in p.running("db")]
     expect("the plan of the same files", p.plan(), {"db": ("unchanged", [])})
     p.kith("deploy")

@@ -15,7 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define LOOK_US (20 * KITH_MS) /* for the end of a program that has closed its output */
+#define SESSIONS_MAX 256            /* running or exited */
+#define LOOK_US      (20 * KITH_MS) /* for the end of a program that has closed its output */
 
 struct source { /* what the program writes on one descriptor */
     int fd;     /* -1: it writes no more */
@@ -312,12 +313,13 @@ static struct session *find(const struct execs *s, const struct ulid *id)
     return x;
 }
 
-static unsigned count(const struct execs *s)
+/* One that has exited stays for a while, in case its last answer was lost. */
+static bool is_full(const struct execs *s)
 {
-    unsigned n = 0;
-    for (const struct session *x = s->first; x != NULL; x = x->next)
-        n++;
-    return n;
+    unsigned running = 0, all = 0;
+    for (const struct session *x = s->first; x != NULL; x = x->next, all++)
+        running += !x->has_ended;
+    return running >= EXECS_MAX || all >= SESSIONS_MAX;
 }
 
 /* The session of a question, or NULL: that was answered. */
@@ -327,8 +329,8 @@ static struct session *open_session(struct execs *s, const struct effect_exec *e
     struct session *x = find(s, &q->session);
     const char *why = q->argv_n == 0 && q->profile_ms == 0 && q->connect == 0
                           ? "that program has ended"
-                      : count(s) >= EXECS_MAX ? "too many programs are run here by hand"
-                                              : NULL;
+                      : is_full(s) ? "too many programs are run here by hand"
+                                   : NULL;
     if (x != NULL)
         return x;
     if (why == NULL) {
