@@ -54,7 +54,7 @@ static void translate_restart(struct translation *t)
 {
     const struct tree *policy = tree_find(t->service, "deploy.restart_policy");
     const struct tree *node = either(t->service, "deploy.restart_policy.condition", "restart");
-    const char *text = node ? node->text : policy ? "any" : "no";
+    const char *text = node ? node->text : arena_printf(t->mem, "%s", policy ? "any" : "no");
     struct restart_policy *restart = &t->spec->restart;
     char *end = NULL;
 

@@ -25,7 +25,7 @@ DATA = ROOT.parent / "shared/data/compose"
 PORT = 8099  # every probe listens there, and no project publishes it
 WHO = '#!/bin/sh\nprintf "\\r\\n%s" "$PROBE"\n'
 MAY_BE_REFUSED = {"volumes.source", "networks.ipv4_address", "networks.ipam.config"}
-USERS = ("netbox", "www-data", "node", "nobody", "postgres", "redis", "elasticsearch")
+USERS = ("netbox", "unit", "www-data", "node", "nobody", "postgres", "redis", "elasticsearch")
 
 
 class Copy:
@@ -87,7 +87,7 @@ class Copy:
 
     def inside(self, service, script):
         return self.cluster.peers[0].kith("exec", "-p", self.name, service, "--", "/probe/bin/sh", "-c",
-                                          "P=$PATH; PATH=/probe/bin; " + script, timeout=120)
+                                          "PATH=/probe/bin; " + script, timeout=120)
 
     def running(self):
         return {n: s for n, s in self.services.items() if n not in self.one_shots and s.get("deploy", {}).get("replicas") != 0}
@@ -98,7 +98,8 @@ class Copy:
         return [name, *aliases, *(service[key] for key in ("container_name", "hostname") if key in service)]
 
     def check_settings(self, name, service):
-        got = dict(item.split("=", 1) for item in self.inside(name, "cat /proc/$$/environ").split("\0") if item)
+        listed = self.cluster.peers[0].kith("exec", "-p", self.name, name, "--", "/bin/busybox", "cat", "/proc/self/environ")
+        got = dict(item.split("=", 1) for item in listed.split("\0") if item)
         wanted = {k: v.replace("$$", "$") for k, v in service.get("environment", {}).items() if v is not None}
         expect(name + ": variables", {k: got.get(k) for k in wanted}, wanted)
         user = service.get("user", "0").split(":")[0]
@@ -112,7 +113,7 @@ class Copy:
         for peer, settings in self.running().items():
             shared = set(service.get("networks", ())) & set(settings.get("networks", ()))
             wanted.update({alias: "%s/%s" % (self.name, peer) for alias in self.names_of(peer, shared)} if shared else {})
-        script = "for n in %s; do echo $n $(wget -T 5 -qO- http://$n:%d/cgi-bin/who); done" % (" ".join(wanted), PORT)
+        script = "for n in %s; do echo $n $(timeout 5 wget -qO- http://$n:%d/cgi-bin/who); done" % (" ".join(wanted), PORT)
         wait("%s to reach %s" % (name, list(wanted)),
              lambda: dict(line.partition(" ")[::2] for line in self.inside(name, script).splitlines()) == wanted, 60)
         apart = [self.address(peer) for peer, settings in self.running().items()
@@ -144,6 +145,7 @@ def project(cluster, row):
         for peer in cluster.peers:
             got = cluster.get(cluster.outside, cluster.address(peer.number), PORT, seconds=1)
             expect("an unpublished port from outside: " + got, got in ("timeout", "Connection refused"), True)
+        print("runs twice: " + row["name"])
     except Failed as e:
         raise Failed("%s: %s" % (row["name"], e)) from e
     finally:
