@@ -189,7 +189,9 @@ bool container_has_data(const struct container_spec *container)
             return true;
     }
     for (uint32_t i = 0; i < container->mounts_n; i++) {
-        if (container->mounts[i].kind == MOUNT_KIND_SLOT)
+        const struct mount_spec *m = &container->mounts[i];
+
+        if (m->kind == MOUNT_KIND_SLOT || (m->kind == MOUNT_KIND_HOST && !m->read_only))
             return true;
     }
     return false;

@@ -186,6 +186,18 @@ bool service_active(const struct catalog *c, const struct service *s)
     return s->row.desired == DESIRED_RUNNING && service_kept(c, s);
 }
 
+bool service_is_placed_on(const struct service *s, const struct ulid *node)
+{
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        if (ulid_equal(&p->row.node, node))
+            return true;
+    }
+    return false;
+}
+
 bool service_every_host(const struct service *s)
 {
     return s->counted ? s->count.every_host : s->stated.every_host;

@@ -172,6 +172,11 @@ static void move_whole(struct draft *r, struct mover *m)
     say_where(r, m, &row.to);
     if (m->counts && !ulid_equal(&row.to, &row.node))
         buf_str(&r->text, " with its data");
+    const struct mount_spec *path = hold_host_path(service_spec(&c->context.catalog, m->service));
+
+    if (path && !ulid_equal(&row.to, &row.node))
+        buf_printf(&r->text, "; warning: the files in " BYTES_FMT " do not move",
+                   BYTES_ARG(path->host));
     write(r, m, &row);
 }
 
@@ -266,6 +271,12 @@ static void say_drained(struct draft *r, const struct ulid *node, struct bytes n
             members_feature(c->members) < FEATURE_STORAGE)
             buf_printf(&r->text, "; warning: the job " BYTES_FMT " stays, with its data",
                        BYTES_ARG(s->row.name));
+        const struct mount_spec *path =
+            service_is_placed_on(s, node) ? hold_host_path(service_spec(c, s)) : NULL;
+
+        if (path)
+            buf_printf(&r->text, "; warning: " BYTES_FMT " stays, because it writes to " BYTES_FMT,
+                       BYTES_ARG(s->row.name), BYTES_ARG(path->host));
     }
 }
 

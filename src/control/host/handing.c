@@ -78,7 +78,7 @@ void handing_offer(struct place *place, struct context *c, struct turn *t, struc
         settle_in(c, t, i, p);
         return;
     }
-    if (!p || !drains_has(&c->drains, &c->self) || p->row.returned ||
+    if (!p || !drains_has(&c->drains, &c->self) || p->row.returned || hold_host_path(i->spec) ||
         !instance_state_runs(i->state) || (is_to_move(c, p) && node_lives(&c->catalog, &p->row.to)))
         return;
     if (t->now_us < i->offered_us + HANDING_OFFER) {
@@ -125,7 +125,7 @@ static void offer_job(struct place *place, struct context *c, struct turn *t, st
     if (anchor)
         to = anchor->home;
     else if (!drains_has(&c->drains, &c->self) || spec->data != DATA_KIND_STATE ||
-             node_lives(&c->catalog, &p->row.to) ||
+             hold_host_path(spec) || node_lives(&c->catalog, &p->row.to) ||
              !place_target(place, c, t, s, &p->slot, /* wanted= */ NULL, &to))
         return;
     if (!ulid_equal(&to, ulid_is_zero(&p->row.to) ? &c->self : &p->row.to))

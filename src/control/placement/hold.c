@@ -12,6 +12,17 @@ bool hold_ties(const struct service_spec *spec)
     return hold_counts(spec) || spec_has_volumes(spec);
 }
 
+const struct mount_spec *hold_host_path(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; spec && spec->data == DATA_KIND_STATE && k < spec->container.mounts_n;
+         k++) {
+        if (spec->container.mounts[k].kind == MOUNT_KIND_HOST &&
+            !spec->container.mounts[k].read_only)
+            return &spec->container.mounts[k];
+    }
+    return NULL;
+}
+
 struct holding hold_of(const struct catalog *c, const struct placement *p)
 {
     const struct instance *i = p ? catalog_placed(c, p) : NULL;

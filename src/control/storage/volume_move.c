@@ -5,6 +5,7 @@
 #include "control/host/handing.h"
 #include "control/host/mounting.h"
 #include "control/host/preflight.h"
+#include "control/placement/hold.h"
 #include "control/storage/blobs.h"
 #include "control/storage/stored_rows.h"
 
@@ -113,6 +114,21 @@ void volume_move_cancel(struct volume_work *w, const struct volume *first, const
     }
 }
 
+static bool is_pinned(struct volume_work *w, const struct volume *v, struct buf *why)
+{
+    struct volume_group group = group_of(w, v);
+
+    for (uint32_t k = 0; k < group.services_n && !why->len; k++) {
+        const struct mount_spec *path =
+            hold_host_path(service_spec(&w->context->catalog, group.services[k]));
+
+        if (path)
+            buf_printf(why, BYTES_FMT " also writes to the host's " BYTES_FMT,
+                       BYTES_ARG(group.services[k]->row.name), BYTES_ARG(path->host));
+    }
+    return why->len > 0;
+}
+
 static void drain(struct volume_work *w, const struct volume *v)
 {
     struct task *wait = tasks_get(w->tasks, w->turn, TASK_WAIT, &v->id, &v->move);
@@ -124,7 +140,7 @@ static void drain(struct volume_work *w, const struct volume *v)
                                                                            : VOLUME_DRAIN_RETRY))))
         return;
     id = turn_ulid(w->turn);
-    if (!volume_move_begin(w, v, &(struct ulid){0}, &id, &why)) {
+    if (is_pinned(w, v, &why) || !volume_move_begin(w, v, &(struct ulid){0}, &id, &why)) {
         task_end(wait, w->turn, /* bytes= */ 0, buf_bytes(&why));
         (void)volume_work_is_due(w, wait->at_us + VOLUME_DRAIN_LOOK);
         volume_work_note(w, v, "its host is drained, but %s", buf_cstr(&why));

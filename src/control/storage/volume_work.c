@@ -40,18 +40,6 @@ void volume_work_note(struct volume_work *w, const struct volume *v, const char 
         volume_draft_edit(&w->draft, v)->note = note;
 }
 
-static bool is_placed_on(const struct service *s, const struct ulid *node)
-{
-    struct placement *p;
-
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
-    {
-        if (ulid_equal(&p->row.node, node))
-            return true;
-    }
-    return false;
-}
-
 static bool find_target(struct volume_work *w, const struct service *s, const struct ulid *wanted,
                         struct ulid *ret)
 {
@@ -69,7 +57,7 @@ const struct service *volume_work_misfit(struct volume_work *w, const struct vol
     for (uint32_t k = 0; k < group->services_n; k++) {
         const struct service *s = group->services[k];
 
-        if (service_active(&w->context->catalog, s) && !is_placed_on(s, node) &&
+        if (service_active(&w->context->catalog, s) && !service_is_placed_on(s, node) &&
             !find_target(w, s, node, &same))
             return s;
     }

@@ -176,6 +176,34 @@ static void test_a_drain_takes_the_volumes_along(void **state)
     finish(w);
 }
 
+static void test_a_drain_leaves_what_writes_to_a_host_path(void **state)
+{
+    (void)state;
+    for (uint32_t mounts_n = 1; mounts_n <= 2; mounts_n++) {
+        struct world *w = world_new(HOSTS);
+        struct service_spec spec = mounting(w, "db", 1, "a");
+        const struct mount_spec mounts[] = {
+            {.kind = MOUNT_KIND_HOST, .at = bytes_str("/rows"), .host = bytes_str("/srv/rows")},
+            spec.container.mounts[0]};
+
+        spec.data = DATA_KIND_STATE;
+        spec.container.mounts = mounts;
+        spec.container.mounts_n = mounts_n;
+        world_apply(w, 0, &spec, 1);
+        world_until(w, world_running(w, "db"), 20 * KITH_SEC);
+        unsigned home = world_host_of(w, "db");
+        const struct changed *answer = world_question(
+            w, home, WIRE_CHANGE,
+            &(struct change){.kind = COMMAND_KIND_DRAIN, .node = bytes_str(w->nodes[home].name)});
+
+        assert_non_null(
+            strstr(arena_str(&w->kept, answer->text), "db stays, because it writes to /srv/rows"));
+        world_pass(w, 2 * KITH_MIN);
+        assert_int_equal(world_running_on(w, home, "db"), 1);
+        finish(w);
+    }
+}
+
 static void test_services_wait_for_a_lost_home_until_told_otherwise(void **state)
 {
     (void)state;
@@ -348,6 +376,7 @@ int main(void)
         cmocka_unit_test(test_a_group_that_does_not_come_up_moves_back),
         cmocka_unit_test(test_the_services_resume_when_the_target_dies),
         cmocka_unit_test(test_a_drain_takes_the_volumes_along),
+        cmocka_unit_test(test_a_drain_leaves_what_writes_to_a_host_path),
         cmocka_unit_test(test_services_wait_for_a_lost_home_until_told_otherwise),
         cmocka_unit_test(test_a_home_needs_no_majority_and_a_change_does),
         cmocka_unit_test(test_only_an_unmounted_volume_is_removed),
