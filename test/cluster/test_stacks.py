@@ -81,7 +81,8 @@ secrets: {word: {environment: PASSWORD}}
     said = p.kith("deploy")
     expect("the state", p.states(), {"db": "healthy"})
     for slot in ("db/0", "db/1"):
-        expect("what the program has", p.inside(slot, "echo $PASSWORD; env | grep -c '^V[0-9]'; tr '\\0' '\\n' < /proc/1/cmdline | tail -1; "
+        expect("what the program has", p.inside(slot, "echo $PASSWORD; env | grep -c '^V[0-9]'; "
+                                                      "tr '\\0' '\\n' < /proc/1/cmdline | tail -1; "
                                                       "cat /run/secrets/word; stat -c ' %u %a' /run/secrets/word").split(),
                ["first-s3cret", "300", "first-s3cret", "first-s3cret", "7", "400"])
     expect("a value of several lines", p.inside("db/0", 'printf "[%s]" "$LINES"'), "[a\n${b}\n]")
