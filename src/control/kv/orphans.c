@@ -7,6 +7,8 @@
 #include "control/kv/paxos/proposer_decide.h"
 #include "control/placement/place.h"
 
+#include <string.h>
+
 static bool has_majority(const struct context *c)
 {
     return quorum_lives(quorum_of(&c->catalog));
@@ -48,6 +50,9 @@ bool orphans_take(struct key_store *store, struct context *c, struct turn *t,
                "again");
     } else if (!place_coordinator(&c->catalog, id, &who) || ulid_equal(&who, &c->self)) {
         row->moves++;
+        if (ulid_is_zero(&row->taken_from) && renewals_are_confirmed(c))
+            memcpy(row->taken_from.b, sessions_find(store, c, t, id)->key.data,
+                   sizeof(row->taken_from.b));
         if (sessions_write(store, c, t, id, row) == 0)
             return true;
         refuse(t, in, forwarded, FAIL_CODE_NOT_READY, "this cannot be written now: try again");

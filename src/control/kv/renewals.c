@@ -59,9 +59,27 @@ static void merge_session(struct key_store *store, struct turn *t, struct bytes 
     arena_deinit(&mem);
 }
 
+/* The host that took it over may have missed that its owner had ended it, which leaves only a deleted row. */
+static bool was_ended_before_takeover(struct key_store *store, struct context *c, struct turn *t,
+                                      const struct ulid *session)
+{
+    struct arena mem = {0};
+    struct buf key = {0};
+    struct session_row row;
+    struct ulid node;
+
+    if (sessions_read(store, c, t, session, &node, &row, &mem) && !ulid_is_zero(&row.taken_from))
+        instance_key_put(&key, &row.taken_from, session);
+    bool ended = key.len && state_is_deleted(t->state, TABLE_ID_SESSION, buf_bytes(&key));
+
+    buf_deinit(&key);
+    arena_deinit(&mem);
+    return ended;
+}
+
 /* Confirms that this host may renew the session, unless this voter knows better. A voter that holds a proposed voter
  * set abstains, because that set may already decide. */
-static bool confirm(struct key_store *store, struct context *c, const struct turn *t,
+static bool confirm(struct key_store *store, struct context *c, struct turn *t,
                     const struct ulid *session, const struct ulid *node, uint64_t set)
 {
     struct session_place *p =
@@ -70,7 +88,8 @@ static bool confirm(struct key_store *store, struct context *c, const struct tur
     if (set != c->catalog.voters.stamp || !voters_have(&c->catalog, &c->self) ||
         acceptor_holds_set(&store->holder) || !p || !ulid_equal(&p->node, node) ||
         !session_lives(c, node,
-                       &(struct session_row){.ended = p->ended, .unwatched = p->unwatched}))
+                       &(struct session_row){.ended = p->ended, .unwatched = p->unwatched}) ||
+        was_ended_before_takeover(store, c, t, session))
         return false;
     p->confirmed_us = t->now_us;
     return true;
@@ -271,6 +290,12 @@ static bool advance(struct key_store *store, struct context *c, struct turn *t, 
 
     if (confirmed)
         renewals_prove(store, c, &one->session);
+    if (confirmed &&
+        !ulid_is_zero(
+            &row.taken_from)) { /* from now on that host deletes its row because of the takeover */
+        row.taken_from = (struct ulid){0};
+        (void)sessions_write(store, c, t, &one->session, &row);
+    }
     if (!own)
         proposer_fail_one(t, one->route, one->correlation, one->forwarded,
                           lives ? FAIL_CODE_NOT_READY : FAIL_CODE_NOT_FOUND,

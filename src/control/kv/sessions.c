@@ -351,6 +351,7 @@ void sessions_open(struct key_store *store, struct context *c, struct turn *t,
 
     request.session.opened = hlc_from_wall(t->wall_us);
     request.session.moves = 0;
+    request.session.taken_from = (struct ulid){0};
     request.session.ended = request.session.expired = false;
     if (why)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", why);

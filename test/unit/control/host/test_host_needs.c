@@ -176,7 +176,7 @@ static void test_hosts_of_the_release_before_refuse_a_policy(void **state)
     world_restart(w, 1);
     world_pass(w, KITH_SEC);
     world_apply(w, 0, specs, 2);
-    assert_true(world_refused(w, "policies in needs"));
+    assert_true(world_refused(w, "on_loss"));
     world_free(w);
 }
 

@@ -559,6 +559,28 @@ static void a_session_stays_ended_when_the_host_that_ended_it_is_forgotten(void 
     world_free(w);
 }
 
+static void a_host_that_missed_the_end_cannot_revive_a_session(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct ulid id, heir = {0};
+
+    world_pass(w, KITH_SEC);
+    do { /* one that host 2 takes over when host 0 is away */
+        id = open_session(w, 0, &(struct session_row){.ttl_ms = 60000, .unwatched = true});
+        assert_true(place_next_coordinator(&w->nodes[0].control->context.catalog, &id,
+                                           &w->nodes[0].id, 1, &heir));
+    } while (!ulid_equal(&heir, &w->nodes[2].id));
+    world_pass(w, KITH_SEC);
+    w->nodes[0].cut_from[2] = w->nodes[2].cut_from[0] = true;
+    assert_true(end_session(w, 0, &id));
+    world_pass(w, KITH_SEC);
+    world_kill(w, 0);
+    world_pass(w, KITH_SEC);
+    assert_false(renew(w, 2, &id));
+    world_free(w);
+}
+
 static void half_of_a_new_voter_set_confirms_nothing(void **state)
 {
     (void)state;
@@ -600,6 +622,7 @@ int main(void)
         cmocka_unit_test(a_lock_outlasts_a_mistaken_expiry),
         cmocka_unit_test(a_delete_wins_over_an_earlier_write_that_it_did_not_see),
         cmocka_unit_test(a_session_stays_ended_when_the_host_that_ended_it_is_forgotten),
+        cmocka_unit_test(a_host_that_missed_the_end_cannot_revive_a_session),
         cmocka_unit_test(half_of_a_new_voter_set_confirms_nothing),
     };
 
