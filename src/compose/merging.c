@@ -1,5 +1,7 @@
 #include "compose/merging.h"
 
+#include "compose/scalars.h"
+
 #include <string.h>
 
 static bool replaces(const struct compose_key *key, const struct tree *base,
@@ -65,6 +67,8 @@ static const char *identity_of(struct arena *mem, const struct compose_key *key,
                             tree_get(item, "host_ip") ? tree_text(item, "host_ip") : "0.0.0.0",
                             tree_text(item, "published"), tree_text(item, "target"),
                             tree_get(item, "protocol") ? tree_text(item, "protocol") : "tcp");
+    if (*tree_text(item, "target") == '/') /* "/media/" is "/media" */
+        return scalars_path(mem, tree_text(item, "target"), ".");
     if (compose_key_find(key, "target"))
         return tree_text(item, tree_get(item, "target") ? "target" : "source");
     return compose_key_find(key, "path") ? tree_text(item, "path") : NULL;

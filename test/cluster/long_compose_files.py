@@ -86,9 +86,11 @@ class Copy:
         expect("deploy: " + done.stderr[-1500:], done.returncode, 0)
         return True
 
+    def execute(self, service, *program):
+        return self.cluster.peers[0].kith("exec", "-p", self.name, service + "/0", "--", *program, timeout=120)
+
     def inside(self, service, script):
-        return self.cluster.peers[0].kith("exec", "-p", self.name, service, "--", "/probe/bin/sh", "-c",
-                                          "PATH=/probe/bin; " + script, timeout=120)
+        return self.execute(service, "/probe/bin/sh", "-c", "PATH=/probe/bin; " + script)
 
     def running(self):
         return {n: s for n, s in self.services.items() if n not in self.one_shots and s.get("deploy", {}).get("replicas") != 0}
@@ -99,7 +101,7 @@ class Copy:
         return [name, *aliases, *(service[key] for key in ("container_name", "hostname") if key in service)]
 
     def check_settings(self, name, service):
-        listed = self.cluster.peers[0].kith("exec", "-p", self.name, name, "--", "/bin/busybox", "cat", "/proc/self/environ")
+        listed = self.execute(name, "/bin/busybox", "cat", "/proc/self/environ")
         got = dict(item.split("=", 1) for item in listed.split("\0") if item)
         wanted = {k: v.replace("$$", "$") for k, v in service.get("environment", {}).items() if v is not None}
         expect(name + ": variables", {k: got.get(k) for k in wanted}, wanted)

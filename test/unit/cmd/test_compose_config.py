@@ -156,6 +156,11 @@ services:
         self.assertEqual(([p["published"] for p in a["ports"]], [v["source"] for v in a["volumes"]]), (["81"], ["/b", "/k"]))
         self.assertEqual((a.get("dns"), a["logging"]), (None, {"driver": "none"}))
 
+    def test_an_override_replaces_a_mount_however_its_target_is_spelled(self):
+        model = self.load({"compose.yaml": "services: {a: {image: x, volumes: ['/old:/media/']}}",
+                           "compose.override.yaml": "services: {a: {volumes: ['/new:/media']}}"})
+        self.assertEqual([m["source"] for m in model["services"]["a"]["volumes"]], ["/new"])
+
     def test_extends_and_include_keep_their_own_directories(self):
         services = self.load({
             "compose.yaml": "include: [inc/c.yaml]\nservices:\n  a: {extends: {file: lib/b.yaml, service: b}, environment: {A: 2}}",
