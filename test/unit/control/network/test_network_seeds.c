@@ -354,8 +354,10 @@ static void live(kith_time for_us)
 {
     struct world *w = story.w;
 
-    for (kith_time until_us = w->now_us + for_us; w->now_us < until_us; check_isolation())
+    for (kith_time until_us = w->now_us + for_us; w->now_us < until_us; check_isolation()) {
+        require(w->pushed_n < 6000, "the hosts do not come to rest");
         world_step(w);
+    }
 }
 
 static void apply_stack(unsigned host, unsigned stack)
@@ -409,6 +411,16 @@ static bool all_are_up(void)
     return true;
 }
 
+/* A restarted host gets all rows, also from across a partition. The world has no anti-entropy to pass them on. */
+static void restart(unsigned host)
+{
+    world_restart(story.w, host);
+    for (unsigned k = 0; k < story.w->nodes_n; k++) {
+        if (k != host && !story.w->nodes[host].cut_from[k])
+            world_heal(story.w, k, k);
+    }
+}
+
 static void change(void)
 {
     struct world *w = story.w;
@@ -417,7 +429,7 @@ static void change(void)
 
     snprintf(name, sizeof(name), "s%u-%s", below(STACKS), kinds[below(KINDS)]);
     if (!w->nodes[host].up) {
-        world_restart(w, host);
+        restart(host);
     } else if (what == 0) {
         world_kill(w, host);
         clear(&story.kernels[host]);
