@@ -94,32 +94,44 @@ static void find_v2(char ret[PATH_MAX], const char *root, const struct cgroup_mo
 static void ask_for_scope(void)
 {
     char pid[16];
-    char *argv[] = {"busctl",
-                    "--quiet",
-                    "call",
-                    "org.freedesktop.systemd1",
-                    "/org/freedesktop/systemd1",
-                    "org.freedesktop.systemd1.Manager",
-                    "StartTransientUnit",
-                    "ssa(sv)a(sa(sv))",
-                    FOLDER ".scope",
-                    "fail",
-                    /* four properties */ "4",
-                    "PIDs",
-                    "au",
-                    "1",
-                    pid,
-                    "Delegate",
-                    "b",
-                    "true",
-                    "CollectMode",
-                    "s",
-                    "inactive-or-failed",
-                    "TimeoutStopUSec",
-                    "t",
-                    "10000000",
-                    /* no auxiliary units */ "0",
-                    NULL};
+    char *argv[] = {
+        "busctl",
+        "--quiet",
+        "call",
+        "org.freedesktop.systemd1",
+        "/org/freedesktop/systemd1",
+        "org.freedesktop.systemd1.Manager",
+        "StartTransientUnit",
+        "ssa(sv)a(sa(sv))",
+        FOLDER ".scope",
+        "fail",
+        /* seven properties */ "7",
+        "PIDs",
+        "au",
+        "1",
+        pid,
+        "Delegate",
+        "b",
+        "true",
+        "CollectMode",
+        "s",
+        "inactive-or-failed",
+        "TimeoutStopUSec",
+        "t",
+        "10000000",
+        "Before", /* units stop in reverse order: kithd first ends its instances as they ask for */
+        "as",
+        "1",
+        "kithd.service",
+        "After",
+        "as",
+        "1",
+        "network.target",
+        "TasksMax", /* the default would hold for all instances together */
+        "t",
+        "18446744073709551615",
+        /* no auxiliary units */ "0",
+        NULL};
     pid_t child;
     snprintf(pid, sizeof pid, "%d", (int)getpid());
     if (posix_spawnp(&child, argv[0], NULL, NULL, argv, environ) != 0)
@@ -143,16 +155,32 @@ static int enter_scope(const char *above)
     return 1;
 }
 
+/* One write is all or nothing, and a missing controller is only to fail the limits that need it. EBUSY: a runner that has
+ * just got the scope is still in its top group. */
+static int delegate(const char *dir)
+{
+    static const char *const controllers[] = {"+cpu", "+memory", "+pids"};
+    for (int tries = 0; put(dir, "cgroup.subtree_control", "+cpu +memory +pids") != 0; tries++) {
+        if (errno == ENOENT && access(dir, F_OK) == 0) {
+            for (size_t i = 0; i < sizeof controllers / sizeof *controllers; i++)
+                (void)put(dir, "cgroup.subtree_control", controllers[i]);
+            break;
+        }
+        if (errno != EBUSY || tries == 50)
+            return 1;
+        nanosleep(&(struct timespec){.tv_nsec = 20 * 1000 * 1000}, NULL);
+    }
+    return 0;
+}
+
 static int prepare_v2(const char *above, const char *root, const struct cgroup_mount *m)
 {
-    static const char controllers[] = "+cpu +memory +pids";
     char top[PATH_MAX];
     if (has_systemd(root))
-        return enter_scope(above) != 0 || put(above, "cgroup.subtree_control", controllers) != 0;
+        return enter_scope(above) != 0 || delegate(above) != 0;
     snprintf(top, sizeof top, "%s%s", root, m->point);
-    return put(top, "cgroup.subtree_control", controllers) != 0 ||
-           (mkdir(above, 0755) != 0 && errno != EEXIST) ||
-           put(above, "cgroup.subtree_control", controllers) != 0;
+    return delegate(top) != 0 || (mkdir(above, 0755) != 0 && errno != EEXIST) ||
+           delegate(above) != 0;
 }
 
 /* ---- what runs only when nothing else does ---- */

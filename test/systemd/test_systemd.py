@@ -14,6 +14,11 @@ from machine import Machine, image  # noqa: E402
 
 CACHE = os.environ.get("KITH_IMAGES") or os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "kith")
 SERVICE = "service: sleeper\ncount: 2\nrun: {exec: [/bin/sleep, 100000]}\n"
+SLOW = """service: slow
+run: {exec: [/bin/sh, -c, "trap \\"sleep 15; echo in order >/var/tmp/slow; exit\\" USR1; while :; do sleep 1; done"]}
+resources: {limits: {memory: 64MiB}}
+stop: {signal: USR1, grace: 60s}
+"""
 HOG = "service: hog\nrun: {exec: [/bin/sh, -c, \"(head -c 150M /dev/zero; sleep 99999) | tail\"]}\n"
 
 
@@ -100,8 +105,11 @@ def upgraded(one):
 
 def restarted_with_its_system(one):
     """When the system goes down the host leaves, its services end in order, and after the boot they run again"""
+    do(one, "printf '%%s' '%s' | kith apply --wait -" % SLOW)
+    expect("limits of tasks", do(one, "systemctl show -P TasksMax kithd kith-instances.scope").split(), ["infinity"] * 2)
     one.channel.sendall(b"systemctl reboot\n")
     one.wait_boot()
+    expect("the signal and grace of an instance with limits", do(one, "cat /var/tmp/slow"), "in order")
     said = do(one, "journalctl -b -1 -u kithd --no-pager -o cat")
     if "leaving the cluster" not in said:
         raise Failed("it did not leave: " + said[-800:])
