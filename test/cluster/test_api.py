@@ -723,6 +723,25 @@ def stacks_are_listed_and_removed(cluster):
     expect("afterwards", call(peer, "GET", "/stacks/blog")[0], 404)
 
 
+def volumes_are_created_moved_and_removed(cluster):
+    """Also the list of published ports, and a reset of the voters without force, which changes nothing."""
+    peer = cluster.peers[0]
+
+    def ready_on(host):
+        return [(v["host"], v["state"]) for v in get(peer, "/volumes")] == [(host, "ready")]
+
+    expect("created", call(peer, "PUT", "/volumes/rows?host=h2")[0], 200)
+    wait("the volume", lambda: ready_on("h2"), 30)
+    expect("a move", call(peer, "POST", "/volumes/rows/move?host=h3")[0], 200)
+    wait("the move", lambda: ready_on("h3"), 60)
+    expect("a replacement on a live host", call(peer, "POST", "/volumes/rows/replace")[0] >= 400, True)
+    expect("its name", get(peer, "/volumes/rows")["name"], "rows")
+    expect("removed", call(peer, "DELETE", "/volumes/rows")[0], 200)
+    expect("afterwards", call(peer, "GET", "/volumes/rows")[0], 404)
+    expect("ports", get(peer, "/ports"), [])
+    expect("a reset", call(peer, "POST", "/voters/reset")[0] >= 400, True)
+
+
 def the_rest_of_the_document_was_asked(cluster):
     """Every operation that docs/openapi.yaml has was asked here."""
     if not jsonschema:
@@ -801,6 +820,7 @@ def main():
             healing_is_switched_on_and_off, roles_and_tokens, the_audit_log_is_read_in_pages,
             a_batch_is_explained_and_undone,
             stacks_are_listed_and_removed,
+            volumes_are_created_moved_and_removed,
             the_mesh_is_told,
             the_rest_of_the_document_was_asked,
             hosts_leave_and_are_forgotten,
