@@ -30,6 +30,7 @@ from bench_rows import Rows  # noqa: E402
 from bench_rules import rules  # noqa: E402
 from bench_register import register  # noqa: E402
 from bench_released import released  # noqa: E402
+from bench_stacks import stacks  # noqa: E402
 from bench_sync import sync  # noqa: E402
 from bench_transport import transport  # noqa: E402
 from cluster import Cluster, Failed, Skipped  # noqa: E402
@@ -69,7 +70,7 @@ BENCHES = {"failover": of_kith(failover, 5), "membership": compare_membership, "
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
            "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": messages,
-           "released": of_kith(released, 7), "rules": rules, "graph": graph}
+           "released": of_kith(released, 7), "rules": rules, "graph": graph, "stacks": stacks}
 
 
 def words(known):

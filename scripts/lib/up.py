@@ -13,7 +13,8 @@ import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import up_clusters  # noqa: E402
-from cluster import ROOT, Cluster, Failed, wait  # noqa: E402
+import up_stack  # noqa: E402
+from cluster import ROOT, Cluster, Failed, Skipped, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 
 EXAMPLE = os.path.join(ROOT, "deploy/examples")
@@ -183,14 +184,28 @@ def joined(options):
     return 0
 
 
+def stack(options):
+    try:
+        up_stack.run(options.keep)
+    except KeyboardInterrupt:
+        return 130
+    except (Failed, Skipped) as e:
+        print("scripts/up: %s" % e, file=sys.stderr)
+        return 1
+    return 0
+
+
 def main():
     parser = argparse.ArgumentParser(prog="scripts/up")
     parser.add_argument("--once", action="store_true", help="kill redis's host, watch the cluster repair itself, stop")
     parser.add_argument("--keep", action="store_true", help="leave the cluster's folder behind")
     parser.add_argument("--net", default="127.0.0", help="the first three bytes of the peers' addresses")
     parser.add_argument("--clusters", type=int, choices=[1, 3], default=1, help="three clusters that are joined, instead")
+    parser.add_argument("--stack", action="store_true", help="a Compose project on three hosts in namespaces, instead")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, interrupted)
+    if options.stack:
+        return stack(options)
     if options.clusters > 1:
         return joined(options)
     cluster = Cluster(3, keep=options.keep, net=options.net)

@@ -6,6 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import up  # noqa: E402
+import up_stack  # noqa: E402
 from cluster import ROOT, Cluster, Failed, story  # noqa: E402
 
 NET = "127.6.1"
@@ -17,6 +18,11 @@ def the_main_job():
                           text=True, timeout=280, check=False)
     if done.returncode != 0 or "kill to all healthy" not in done.stdout:
         raise Failed("status %d\n%s\n%s" % (done.returncode, done.stdout[-3000:], done.stderr[-3000:]))
+
+
+def the_stack_example():
+    """With --stack a Compose project serves on every host, and again after one is killed."""
+    up_stack.run(keep=False)
 
 
 def without_replacement_it_fails():
@@ -40,4 +46,4 @@ def without_replacement_it_fails():
 
 
 if __name__ == "__main__":
-    sys.exit(story(the_main_job, without_replacement_it_fails))
+    sys.exit(story(the_main_job, the_stack_example, without_replacement_it_fails))
