@@ -12,7 +12,7 @@ import tarfile
 import threading
 import urllib.error
 import urllib.request
-from typing import Any
+from typing import Any, Callable
 
 from cluster import Failed, Skipped, wait
 from fetch import fetched
@@ -59,8 +59,10 @@ def layer(files: dict[str, str | bytes | None], links: bool = True, owners: dict
     return out.getvalue()
 
 
-def write_image(folder: str, tag: str, layers: list[bytes], config: dict[str, Any]) -> None:
-    """Adds an image to the OCI layout in the folder."""
+def write_image(folder: str, tag: str, layers: list[bytes], config: dict[str, Any],
+                compress: Callable[[bytes], bytes] = lambda tar: gzip.compress(tar, 1, mtime=0), media_type: str = "tar+gzip",
+                overrides: dict[str, Any] | None = None) -> None:
+    """Adds an image to the OCI layout in the folder. `overrides` replaces top-level keys of its configuration."""
     blobs = os.path.join(folder, "blobs", "sha256")
     os.makedirs(blobs, exist_ok=True)
 
@@ -70,9 +72,10 @@ def write_image(folder: str, tag: str, layers: list[bytes], config: dict[str, An
             f.write(data)
         return {"mediaType": "application/vnd.oci.image.%s" % kind, "digest": "sha256:" + digest, "size": len(data)}
 
-    packed = [blob(gzip.compress(one, 1, mtime=0), "layer.v1.tar+gzip") for one in layers]
+    packed = [blob(compress(one), "layer.v1." + media_type) for one in layers]
     image = {"architecture": "amd64" if os.uname().machine == "x86_64" else "arm64", "os": "linux", "config": config,
              "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(one).hexdigest() for one in layers]}}
+    image.update(overrides or {})
     manifest = {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
                 "config": blob(json.dumps(image).encode(), "config.v1+json"), "layers": packed}
     entry = blob(json.dumps(manifest).encode(), "manifest.v1+json")
@@ -130,13 +133,13 @@ class Registry:
 
 
 class Busy(http.server.ThreadingHTTPServer):
-    """Stands before a registry, and answers 429 for the first few requests."""
+    """Stands before a registry, and answers `status` for the first few requests whose path has `part` in it."""
 
     daemon_threads = True
 
-    def __init__(self, addr: str, registry: str, refusals: int) -> None:
+    def __init__(self, addr: str, registry: str, refusals: int, status: int = 429, part: str = "") -> None:
         host, port = addr.split(":")
-        self.registry, self.refusals = registry, refusals
+        self.registry, self.refusals, self.status, self.part = registry, refusals, status, part
         super().__init__((host, int(port)), BusyHandler)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -150,9 +153,9 @@ class BusyHandler(http.server.BaseHTTPRequestHandler):
         pass
 
     def do_GET(self) -> None:
-        if self.server.refusals > 0 and self.path != "/v2/":
+        if self.server.refusals > 0 and self.path != "/v2/" and self.server.part in self.path:
             self.server.refusals -= 1
-            self.send_response(429)
+            self.send_response(self.server.status)
             self.send_header("Retry-After", "1")
             self.send_header("Content-Length", "0")
             self.end_headers()

@@ -19,7 +19,7 @@ LIBRARIES = {
     "compose": {"yaml", "jansson"},
     "daemon": {"sodium", "czmq", "zmq"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
-    "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium"},
+    "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium", "zstd"},
     "api/consul": {"jansson"}, "api/v1": {"jansson"},
     "cmd": {"czmq", "zmq", "sodium", "gnutls", "lmdb", "libfyaml", "jansson", "curl", "systemd"},
 }

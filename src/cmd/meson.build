@@ -70,11 +70,15 @@ programs += {'kith-image': {
     'sources': files(
         'kith-image/main.c',
         '../image/image_artifact.c',
+        '../image/image_blobs.c',
         '../image/image_fetch.c',
         '../image/image_json.c',
+        '../image/image_layers.c',
+        '../image/image_sweep.c',
         '../image/image_tool.c',
+        '../image/image_zstd.c',
     ),
-    'deps': [kith_daemon_dep, curl_header, jansson, sodium, version_dep],
+    'deps': [kith_daemon_dep, curl_header, jansson, sodium, zstd, version_dep],
     'install': get_option('libexecdir') / 'kith',
 }}
 programs += {'kith-init': {

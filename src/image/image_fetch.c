@@ -5,6 +5,8 @@
 #include "runtime/images.h"
 #include "runtime/rundir.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -27,6 +29,21 @@ void fetch_say(const char *format, ...)
     va_end(args);
     putchar('\n');
     fflush(stdout);
+}
+
+int fetch_fail(const struct fetch *f, const char *verb)
+{
+    fetch_say("cannot %s %s: %s", verb, f->what, strerror(errno));
+    return FETCH_HOST;
+}
+
+int fetch_sync(const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd < 0 || syncfs(fd) != 0;
+    if (fd >= 0)
+        close(fd);
+    return rc;
 }
 
 /* ---- what is too large ---- */
@@ -57,13 +74,22 @@ int fetch_refuse(const struct fetch *f)
     return FETCH_WRONG;
 }
 
+int fetch_check_size(struct fetch *f, uint64_t bytes)
+{
+    if (f->most_bytes == 0 || bytes <= f->most_bytes)
+        return FETCH_DONE;
+    remember_refusal(f);
+    return fetch_refuse(f);
+}
+
 /* ---- what the programs say ---- */
 
 static void tell(void *arg, const char *line, uint64_t bytes)
 {
     const struct fetch *f = arg;
     if (line == NULL)
-        fetch_say("%s %s: %" PRIu64 " MiB so far", f->doing, f->what, bytes / MEBIBYTE);
+        fetch_say("%s %s: %" PRIu64 " MiB so far", f->doing, f->what,
+                  (f->used_bytes + bytes) / MEBIBYTE);
     else if (strstr(line, "Too many requests") != NULL) /* skopeo waits as long as it is asked to */
         fetch_say("waits for %s: the registry has too many requests", f->what);
 }
@@ -71,17 +97,34 @@ static void tell(void *arg, const char *line, uint64_t bytes)
 /* What another try, or another host, may not meet. All else is said of what is fetched. */
 static bool is_passing(const struct tool *t)
 {
-    static const char *const signs[] = {
-        "oo many requests", "toomanyrequests",    "connection refused",
-        "connection reset", "no such host",       "i/o timeout",
-        "Client.Timeout",   "unexpected EOF",     ": EOF",
-        "HTTP status: 5",   "server misbehaving", "TLS handshake",
-        "no route to host", "unreachable",        "Temporary failure",
-        "no space left",    "context deadline"};
+    static const char *const signs[] = {"oo many requests",
+                                        "toomanyrequests",
+                                        "connection refused",
+                                        "connection reset",
+                                        "no such host",
+                                        "i/o timeout",
+                                        "Client.Timeout",
+                                        "unexpected EOF",
+                                        ": EOF",
+                                        "HTTP status: 5",
+                                        "server misbehaving",
+                                        "TLS handshake",
+                                        "no route to host",
+                                        "unreachable",
+                                        "Temporary failure",
+                                        "context deadline",
+                                        "status code from registry 5"};
     for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
         if (strstr(t->said, signs[i]) != NULL)
             return true;
     return t->status == FETCH_LATER;
+}
+
+/* The program may have deleted its partial files, so that the disk no longer looks full. */
+static enum tool_end run(struct tool *t)
+{
+    enum tool_end end = tool_run(t);
+    return end == TOOL_FAILED && strstr(t->said, "no space left") != NULL ? TOOL_TIGHT : end;
 }
 
 /* Says what went wrong, but for TOOL_DONE. */
@@ -105,6 +148,10 @@ static int judge(struct fetch *f, struct tool *t, enum tool_end end)
     case TOOL_FAILED:
         break;
     }
+    if (strstr(t->said, "no image found in") != NULL) { /* an image index or a manifest list */
+        fetch_say("%s has no variant for this host's CPU architecture", f->what);
+        return FETCH_HOST;
+    }
     fetch_say("no %s: %s", f->what, logfmt_message(t->said));
     return is_passing(t) || t->status == FETCH_ELSEWHERE ? FETCH_HOST : FETCH_WRONG;
 }
@@ -114,11 +161,13 @@ static int judge(struct fetch *f, struct tool *t, enum tool_end end)
 int fetch_step(struct fetch *f, const char *doing, struct tool *t)
 {
     f->doing = doing;
-    t->most_bytes = f->most_bytes;
+    t->most_bytes = f->most_bytes - f->used_bytes;
+    if (f->most_bytes > 0 && t->most_bytes == 0)
+        t->most_bytes = 1; /* 0 would lift the limit */
     t->tell = tell;
     t->arg = f;
     fetch_say("%s %s", doing, f->what);
-    return judge(f, t, tool_run(t));
+    return judge(f, t, run(t));
 }
 
 int fetch_patiently(struct fetch *f, struct tool *t)
@@ -132,7 +181,7 @@ int fetch_patiently(struct fetch *f, struct tool *t)
     fetch_say("fetches %s", f->what);
     for (;;) {
         uint64_t before = t->bytes;
-        enum tool_end end = tool_run(t);
+        enum tool_end end = run(t);
         if (t->bytes > before)
             until_us = clock_now_us() + FETCH_PATIENCE_US;
         if (end != TOOL_FAILED || !is_passing(t) || clock_now_us() + wait_us > until_us)

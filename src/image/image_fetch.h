@@ -22,6 +22,7 @@ struct fetch {
     const char *what; /* for people: "image nginx:1.25", */
     const char *able; /* and what a host could do if it had the programs: "run containers" */
     uint64_t most_bytes;
+    uint64_t used_bytes; /* of those, by the layers below the one that is being unpacked */
     /* The folder that is filled; what comes packed is in `layout`, and is unpacked into `root`. */
     char fresh[PATH_MAX], layout[PATH_MAX + 16], root[PATH_MAX + 16];
     const char *doing;
@@ -39,6 +40,15 @@ int fetch_patiently(struct fetch *f, struct tool *t);
 /* It is larger than what is fetched: so it is said, and for a while it is not tried again. */
 bool fetch_was_refused(struct fetch *f);
 int fetch_refuse(const struct fetch *f);
+
+/* FETCH_DONE if `bytes` is within the limit; otherwise it refuses the image. */
+int fetch_check_size(struct fetch *f, uint64_t bytes);
+
+/* Reports "cannot VERB WHAT" with errno, and returns FETCH_HOST. */
+int fetch_fail(const struct fetch *f, const char *verb);
+
+/* Flushes the file system of `dir` to disk. 0, or 1 with errno. */
+int fetch_sync(const char *dir);
 
 void fetch_remove(const char *path);
 

@@ -7,19 +7,25 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/utsname.h>
+#include <unistd.h>
 
 /* ---- a layout ---- */
 
 /* "sha256:" and 64 digits: it becomes a path. */
-static const char *digest_of(const json_t *descriptor)
+static const char *sum_of(const json_t *text)
 {
     static const char algorithm[] = "sha256:";
-    const char *digest = json_string_value(json_object_get(descriptor, "digest"));
+    const char *digest = json_string_value(text);
 
     if (!digest || strncmp(digest, algorithm, strlen(algorithm)) != 0)
         return NULL;
     digest += strlen(algorithm);
     return strlen(digest) == 64 && strspn(digest, "0123456789abcdef") == 64 ? digest : NULL;
+}
+
+static const char *digest_of(const json_t *descriptor)
+{
+    return sum_of(json_object_get(descriptor, "digest"));
 }
 
 static json_t *load(const char *path, struct buf *why)
@@ -100,8 +106,42 @@ static int read_config(struct image_config *ret, const json_t *image, struct are
     return 1;
 }
 
-int image_json_config(struct image_config *ret, char digest[IMAGES_DIGEST_MAX], const char *layout,
-                      struct arena *mem, struct buf *why)
+static int read_layers(struct image_manifest *ret, const json_t *manifest, const json_t *image,
+                       struct arena *mem, struct buf *why)
+{
+    const json_t *blobs = json_object_get(manifest, "layers");
+    const json_t *diff_ids = json_object_get(json_object_get(image, "rootfs"), "diff_ids");
+    size_t n = json_array_size(blobs);
+
+    if (n > IMAGES_LAYERS_MAX) {
+        buf_printf(why, "it has %zu layers, and overlayfs mounts at most %d", n, IMAGES_LAYERS_MAX);
+        return 1;
+    }
+    if (n != json_array_size(diff_ids)) {
+        buf_printf(why, "its manifest has %zu layers, but its configuration has %zu", n,
+                   json_array_size(diff_ids));
+        return 1;
+    }
+    struct image_layer *layers = arena_array(mem, n + 1, sizeof(*layers));
+
+    for (size_t i = 0; i < n; i++) {
+        const char *blob = digest_of(json_array_get(blobs, i));
+        const char *diff_id = sum_of(json_array_get(diff_ids, i));
+
+        if (!blob || !diff_id) {
+            buf_printf(why, "its layer %zu has no SHA-256 digest", i + 1);
+            return 1;
+        }
+        layers[i].blob = arena_str(mem, bytes_str(blob));
+        layers[i].diff_id = arena_str(mem, bytes_str(diff_id));
+    }
+    ret->layers = layers;
+    ret->layers_n = (uint32_t)n;
+    return 0;
+}
+
+int image_json_manifest(struct image_manifest *ret, const char *layout, struct arena *mem,
+                        struct buf *why)
 {
     char path[PATH_MAX];
     int rc = 1;
@@ -114,13 +154,41 @@ int image_json_config(struct image_config *ret, char digest[IMAGES_DIGEST_MAX], 
     json_t *image = manifest ? load_blob(layout, json_object_get(manifest, "config"), why) : NULL;
 
     if (image) {
-        snprintf(digest, IMAGES_DIGEST_MAX, "sha256-%s", digest_of(first));
-        rc = read_config(ret, image, mem, why);
+        ret->digest = arena_str(mem, bytes_str(digest_of(first)));
+        ret->config_digest =
+            arena_str(mem, bytes_str(digest_of(json_object_get(manifest, "config"))));
+        ret->architecture = arena_str(mem, read_text(image, "architecture", mem));
+        rc = read_config(&ret->config, image, mem, why) ||
+             read_layers(ret, manifest, image, mem, why);
     }
     json_decref(image);
     json_decref(manifest);
     json_decref(index);
     return rc;
+}
+
+bool image_json_runs_here(const char *architecture)
+{
+    /* `hosts` are the kernel's names of the machines that can execute it. */
+    static const struct {
+        const char *go, *qemu, *hosts;
+    } known[] = {
+        {"amd64", "x86_64", " x86_64 "},     {"386", "i386", " x86_64 i686 i586 "},
+        {"arm64", "aarch64", " aarch64 "},   {"arm", "arm", " aarch64 armv8l armv7l armv6l "},
+        {"ppc64le", "ppc64le", " ppc64le "}, {"riscv64", "riscv64", " riscv64 "},
+        {"s390x", "s390x", " s390x "}};
+    struct utsname u;
+    char host[sizeof(u.machine) + 2], handler[64];
+
+    uname(&u);
+    snprintf(host, sizeof(host), " %s ", u.machine);
+    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+        if (strcmp(architecture, known[i].go) != 0)
+            continue;
+        snprintf(handler, sizeof(handler), "/proc/sys/fs/binfmt_misc/qemu-%s", known[i].qemu);
+        return strstr(known[i].hosts, host) || access(handler, F_OK) == 0;
+    }
+    return true; /* an unknown name is no proof that it fails */
 }
 
 /* ---- calls that containers may make ---- */

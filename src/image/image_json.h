@@ -10,9 +10,26 @@
 
 #include <limits.h>
 
+/* Digests are 64 hexadecimal digits of SHA-256. */
+struct image_layer {
+    const char *blob;    /* of the file as it is stored */
+    const char *diff_id; /* of the uncompressed tar */
+};
+
+struct image_manifest {
+    const char *digest, *config_digest;
+    const char *architecture; /* as Go names it; empty if the image names none */
+    struct image_config config;
+    const struct image_layer *layers; /* the lowest first */
+    uint32_t layers_n;                /* at most IMAGES_LAYERS_MAX */
+};
+
 /* The image in a layout that has one. 0, or 1 with the reason in *why. What *ret points to lies in mem. */
-int image_json_config(struct image_config *ret, char digest[IMAGES_DIGEST_MAX], const char *layout,
-                      struct arena *mem, struct buf *why);
+int image_json_manifest(struct image_manifest *ret, const char *layout, struct arena *mem,
+                        struct buf *why);
+
+/* Whether this host executes programs of an image's architecture, natively or through QEMU's binfmt_misc handler. */
+bool image_json_runs_here(const char *architecture);
 
 /* The profile at `path` for this machine and the capabilities that containers have, as runc wants it. As above. */
 int image_json_seccomp(struct buf *out, const char *path, uint64_t capabilities, struct buf *why);

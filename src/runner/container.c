@@ -110,6 +110,14 @@ static char *writable_path(const struct start *s, const char *name)
     return arena_printf(s->mem, "%s/%s/%s", s->box->dir, s->writable, name);
 }
 
+static char *top_layer(const struct start *s)
+{
+    const struct image *image = &s->box->image;
+    if (image->layers_n == 0)
+        return arena_printf(s->mem, "%s/root", image->dir);
+    return arena_printf(s->mem, "%s/" IMAGES_LINKS "/%" PRIu32, image->dir, image->layers_n - 1);
+}
+
 static int make_folder(struct start *s)
 {
     struct stat root;
@@ -128,8 +136,7 @@ static int make_folder(struct start *s)
     if (access(upper, F_OK) == 0)
         return 0;
     /* The container's / has the owner and mode of the upper one. */
-    if (mkdir(upper, 0755) != 0 ||
-        stat(arena_printf(s->mem, "%s/root", s->box->image.dir), &root) != 0 ||
+    if (mkdir(upper, 0755) != 0 || stat(top_layer(s), &root) != 0 ||
         chmod(upper, root.st_mode & 07777) != 0 || chown(upper, root.st_uid, root.st_gid) != 0)
         return fail(s, CHILD_HOST, upper);
     return 0;
@@ -139,10 +146,15 @@ static int make_folder(struct start *s)
  * signs that mean something in the options. */
 static int mount_root(const struct start *s)
 {
-    const char *digest = strrchr(s->box->image.dir, '/') + 1;
-    char *options =
-        arena_printf(s->mem, "lowerdir=../../images/%s/root,upperdir=%s/upper,workdir=%s/work",
-                     digest, s->writable, s->writable);
+    uint32_t layers_n = s->box->image.layers_n;
+    const char *image = arena_printf(s->mem, "../../images%s", strrchr(s->box->image.dir, '/'));
+    const char *lower =
+        layers_n > 0 ? images_lower_dirs(layers_n, s->mem) : arena_printf(s->mem, "%s/root", image);
+    char *options = arena_printf(s->mem, "lowerdir=%s,upperdir=%s/upper,workdir=%s/work", lower,
+                                 s->writable, s->writable);
+    if (layers_n > 0 && symlink(arena_printf(s->mem, "%s/" IMAGES_LINKS, image),
+                                arena_printf(s->mem, "%s/" IMAGES_LINKS, s->box->dir)) != 0)
+        return fail(s, CHILD_HOST, s->box->dir);
     int rc = 0, before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
         chdir(s->box->dir) != 0 || mount("kith", "root", "overlay", 0, options) != 0)

@@ -99,6 +99,30 @@ struct bytes images_reference(const struct container_spec *spec, struct arena *m
                                   BYTES_ARG(spec->digest)));
 }
 
+const char *images_lower_dirs(uint32_t layers_n, struct arena *mem)
+{
+    struct buf text = {0};
+
+    for (uint32_t i = layers_n; i-- > 0;)
+        buf_printf(&text, IMAGES_LINKS "/%" PRIu32 "%s", i, i > 0 ? ":" : "");
+    const char *ret = arena_str(mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return ret;
+}
+
+/* False if they cannot be counted: a container must never run on some of its layers. */
+static bool count_layers(struct image *image, struct arena *mem)
+{
+    struct stat st;
+
+    image->layers_n = 0;
+    while (lstat(arena_printf(mem, "%s/" IMAGES_LINKS "/%" PRIu32, image->dir, image->layers_n),
+                 &st) == 0)
+        image->layers_n++;
+    return errno == ENOENT;
+}
+
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem)
 {
     char path[PATH_MAX];
@@ -119,7 +143,8 @@ bool images_find(struct image *ret, const char *store, struct bytes reference, s
     buf_deinit(&meaning);
     if (!known || !hold(ret))
         return false;
-    if (image_config_decode(&ret->config, rundir_read(ret->dir, "config", mem), mem, &err) == 0)
+    if (count_layers(ret, mem) &&
+        image_config_decode(&ret->config, rundir_read(ret->dir, "config", mem), mem, &err) == 0)
         return true;
     close(ret->lock_fd);
     return false;

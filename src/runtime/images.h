@@ -5,9 +5,16 @@
  *
  *     ref-KEY           the reference and the digest that it stood for when it was fetched; KEY is a hash of it
  *     ref-KEY.lock      locked while somebody fetches it
- *     DIGEST/root/      the image's files, never written to again
+ *     blobs/SUM         a layer as it was downloaded
+ *     layers/ID/root/   a layer as a lower directory for overlayfs, never written to again; ID is its chain ID
+ *     layers/ID/size    the bytes of its files, in decimal
+ *     layers.lock       has one byte locked for each layer that is being unpacked
+ *     DIGEST/l/N        symbolic links to the image's layers, from 0 for the lowest. They keep the sweep away
+ *     DIGEST/layout/    the image as an OCI layout, with hard links to blobs/
+ *     DIGEST/root/      in place of those two: all files of an artifact, or of an image that an earlier release unpacked
  *     DIGEST/config     struct image_config; whoever runs the image has a shared lock on it
  *     new-KEY/          what is being fetched. It takes its name once it is complete and on disk
+ *     old-N/            what is being removed
  *     seccomp-*.json    the system calls that a container with some capabilities may make, as runc wants them
  *
  * A reference is kept as it was fetched first, as in Compose: `nginx:1.25` is not looked up again. A layout
@@ -29,9 +36,15 @@
 #define IMAGES_SUM_DIGITS 64
 #define IMAGES_DIGEST_MAX 96
 
+#define IMAGES_LAYERS      "layers"
+#define IMAGES_LINKS       "l" /* short, because all mount options must fit into 4,096 bytes */
+#define IMAGES_LINK_PREFIX "../../" IMAGES_LAYERS "/"
+#define IMAGES_LAYERS_MAX  500 /* the limit of overlayfs */
+
 struct image {
     char dir[PATH_MAX]; /* DIGEST */
     int lock_fd;        /* as long as it is open nobody removes the image */
+    uint32_t layers_n;  /* 0: its files are in root/ */
     struct image_config config;
 };
 
@@ -44,6 +57,9 @@ struct bytes images_reference(const struct container_spec *spec, struct arena *m
 
 /* False: it is not here. What the configuration points to lies in mem. */
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem);
+
+/* The value of overlayfs's lowerdir for the lowest `layers_n` layers, relative to a directory that has IMAGES_LINKS. */
+const char *images_lower_dirs(uint32_t layers_n, struct arena *mem);
 
 /* The folder's name that an artifact has in a store, where root/ has its files. False: the reference is no
  * artifact's. */

@@ -3,6 +3,7 @@
  *
  *     kith-image STORE REFERENCE MOST_BYTES
  *     kith-image get URL FILE                    is run by the former for an artifact
+ *     kith-image unzstd FROM TO                  is run by the former for a zstd layer
  *     kith-image sweep STORE LOGS                removes all that nothing runs, see runner/clean.h
  *     kith-image seccomp STORE CAPABILITIES      writes the seccomp filter for this set, given in hexadecimal
  *
@@ -14,12 +15,15 @@
  * skopeo does not fetch again what the layout has.
  */
 #include "image/image_artifact.h"
+#include "image/image_blobs.h"
 #include "image/image_fetch.h"
 #include "image/image_json.h"
+#include "image/image_layers.h"
+#include "image/image_sweep.h"
+#include "image/image_zstd.h"
 #include "runtime/images.h"
 #include "runtime/rundir.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -34,14 +38,18 @@
 #include <unistd.h>
 
 #define KEPT_SECONDS (7 * 24 * 3600) /* an image that nobody has used for so long is removed */
+#define PULL_TRIES   3 /* when a blob of the store turns out to be corrupt, or has just been swept */
+
+enum { FETCH_PRESENT = FETCH_HOST + 1 }; /* the store has it under another reference */
 
 /* ---- the steps ---- */
 
 /* As docker does: a registry of this host alone needs no certificate. */
 static bool is_of_loopback(const char *reference)
 {
+    char after_address = reference[strspn(reference, "0123456789.")];
     return strncmp(reference, "localhost:", 10) == 0 || strncmp(reference, "localhost/", 10) == 0 ||
-           strncmp(reference, "127.", 4) == 0;
+           (strncmp(reference, "127.", 4) == 0 && (after_address == ':' || after_address == '/'));
 }
 
 /* skopeo refuses NAME:TAG@DIGEST. As for Docker, the digest counts. */
@@ -62,31 +70,13 @@ static int download(struct fetch *f)
                                 "--debug", /* else it does not say that it waits for the registry */
                                 "copy",
                                 "--quiet",
+                                "--dest-oci-accept-uncompressed-layers",
                                 is_of_loopback(name) ? "--src-tls-verify=false"
                                                      : "--src-tls-verify=true",
                                 layout ? name : registry_source(name, &f->mem),
                                 arena_printf(&f->mem, "oci:%s:image", f->layout),
                                 NULL};
     return fetch_patiently(f, &(struct tool){.argv = argv, .folder = f->fresh});
-}
-
-static int unpack(struct fetch *f)
-{
-    const char *const argv[] = {"umoci",   "raw",
-                                "unpack",  "--keep-dirlinks",
-                                "--image", arena_printf(&f->mem, "%s:image", f->layout),
-                                f->root,   NULL};
-    return fetch_step(f, "unpacks", &(struct tool){.argv = argv, .folder = f->root});
-}
-
-/* All that was written is on disk before the image has its name. */
-static int sync_all(const char *dir)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fd < 0 || syncfs(fd) != 0;
-    if (fd >= 0)
-        close(fd);
-    return rc;
 }
 
 static int write_seccomp(const char *store, const char *capabilities)
@@ -110,17 +100,27 @@ static int write_seccomp(const char *store, const char *capabilities)
     return rc == 0 ? FETCH_DONE : FETCH_HOST;
 }
 
+/* A sweep that reads the store during the rename could miss the image's links to its layers. */
+static int rename_image(const struct fetch *f, const char *to)
+{
+    int lock = image_layers_lock(f->store);
+    if (lock < 0 && errno != ENOENT)
+        return 1;
+    int rc = rename(f->fresh, to) != 0 && errno != ENOTEMPTY && errno != EEXIST;
+    if (lock >= 0)
+        close(lock);
+    return rc;
+}
+
 /* What was unpacked becomes DIGEST, unless another reference has brought that meanwhile. */
 static int settle(struct fetch *f, const struct image_config *config, const char *digest)
 {
     char to[PATH_MAX];
     struct buf text = {0};
-    fetch_remove(f->layout);
     image_config_encode(&text, config);
     int rc = !rundir_path(to, f->store, digest, NULL) ||
              rundir_write(f->fresh, "config", buf_bytes(&text), /* sync= */ false) != 0 ||
-             chmod(f->fresh, 0755) != 0 || sync_all(f->fresh) != 0 ||
-             (rename(f->fresh, to) != 0 && errno != ENOTEMPTY && errno != EEXIST) ||
+             chmod(f->fresh, 0755) != 0 || fetch_sync(f->fresh) != 0 || rename_image(f, to) != 0 ||
              images_name(f->store, f->reference, digest) != 0;
     if (rc != 0)
         fetch_say("cannot keep %s: %s", f->what, strerror(errno));
@@ -129,34 +129,71 @@ static int settle(struct fetch *f, const struct image_config *config, const char
     return rc == 0 ? FETCH_DONE : FETCH_HOST;
 }
 
-/* By another reference. */
+/* By another reference. It counts as used, so that the sweep after this fetch keeps it. */
 static bool is_there(const struct fetch *f, const char *digest)
 {
     char path[PATH_MAX];
-    return rundir_path(path, f->store, digest, "config") && access(path, F_OK) == 0;
+    return rundir_path(path, f->store, digest, "config") && utimensat(AT_FDCWD, path, NULL, 0) == 0;
 }
 
-static int read_config(struct fetch *f, struct image_config *ret, char digest[IMAGES_DIGEST_MAX])
+static int read_manifest(struct fetch *f, struct image_manifest *ret)
 {
     struct buf why = {0};
-    int rc =
-        image_json_config(ret, digest, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_WRONG;
-    if (rc != FETCH_DONE)
+    int rc = image_json_manifest(ret, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_WRONG;
+    if (rc != FETCH_DONE) {
         fetch_say("no %s: %s", f->what, buf_cstr(&why));
+    } else if (!image_json_runs_here(ret->architecture)) {
+        fetch_say("%s is built for %s, which is not this host's CPU architecture", f->what,
+                  ret->architecture);
+        rc = FETCH_HOST;
+    }
     buf_deinit(&why);
     return rc;
+}
+
+/* *ret_again: it failed for a blob that another download will replace. */
+static int pull(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
+                bool *ret_again)
+{
+    struct image_manifest image;
+    uint64_t packed_bytes;
+    *ret_again = false;
+    int rc = image_blobs_offer(f);
+    if (rc == FETCH_DONE)
+        rc = download(f);
+    if (rc == FETCH_DONE)
+        rc = read_manifest(f, &image);
+    if (rc != FETCH_DONE)
+        return rc;
+    *config = image.config;
+    snprintf(digest, IMAGES_DIGEST_MAX, "sha256-%s", image.digest);
+    if (is_there(f, digest))
+        return FETCH_PRESENT;
+    if (image_blobs_adopt(f, &image, &packed_bytes) != 0) {
+        *ret_again = errno == ENOENT;
+        return fetch_fail(f, "store the layers of");
+    }
+    rc = fetch_check_size(f, packed_bytes);
+    if (rc == FETCH_DONE)
+        rc = image_layers_unpack(f, &image);
+    *ret_again = rc != FETCH_DONE && image_blobs_drop_corrupt(f, &image);
+    return *ret_again ? FETCH_HOST : rc;
 }
 
 /* Into f->fresh, or it turns out to be there. */
 static int fill(struct fetch *f, struct image_config *config, char digest[IMAGES_DIGEST_MAX],
                 bool boxed)
 {
-    if (!boxed)
-        return is_there(f, digest) ? FETCH_DONE : artifact_bring(f);
-    int rc = download(f);
-    if (rc == FETCH_DONE)
-        rc = read_config(f, config, digest);
-    return rc == FETCH_DONE && !is_there(f, digest) ? unpack(f) : rc;
+    int rc = FETCH_PRESENT;
+    bool again = boxed;
+    if (!boxed && !is_there(f, digest)) {
+        rc = artifact_bring(f);
+        if (rc == FETCH_DONE)
+            fetch_remove(f->layout);
+    }
+    for (int tries = 0; again && tries < PULL_TRIES; tries++)
+        rc = pull(f, config, digest, &again);
+    return rc;
 }
 
 static bool is_nearly_full(const char *folder)
@@ -179,8 +216,8 @@ static int bring(struct fetch *f)
     mkdir(f->fresh, 0700);
     fetch_remove(f->root);
     int rc = fill(f, &config, digest, boxed);
-    if (rc == FETCH_DONE && is_there(f, digest)) {
-        rc = images_name(f->store, f->reference, digest) == 0 ? FETCH_DONE : FETCH_HOST;
+    if (rc == FETCH_PRESENT) {
+        rc = images_name(f->store, f->reference, digest) == 0 ? FETCH_DONE : fetch_fail(f, "store");
         fetch_remove(f->fresh);
     } else if (rc == FETCH_DONE) {
         rc = settle(f, &config, digest);
@@ -190,52 +227,10 @@ static int bring(struct fetch *f)
     return rc;
 }
 
-/* ---- what nobody uses ---- */
-
-/* Whoever runs an image has its configuration locked; each start sets its time. */
-static bool remove_unused(const char *store, const char *digest, time_t kept, time_t now)
-{
-    char dir[PATH_MAX], config[PATH_MAX], aside[PATH_MAX];
-    struct stat st;
-    if (!rundir_path(dir, store, digest, NULL) || !rundir_path(config, dir, "config", NULL) ||
-        snprintf(aside, sizeof aside, "%s/old-%s", store, digest) >= (int)sizeof aside)
-        return false;
-    int fd = open(config, O_RDONLY | O_CLOEXEC);
-    bool removed = fd >= 0 && fstat(fd, &st) == 0 && now - st.st_mtime >= kept &&
-                   flock(fd, LOCK_EX | LOCK_NB) == 0 && rename(dir, aside) == 0;
-    if (removed)
-        fetch_remove(aside);
-    if (fd >= 0)
-        close(fd);
-    return removed;
-}
-
-/* Images that nobody has used for `kept` seconds. Returns how many that were. */
-static unsigned sweep(const char *store, time_t kept)
-{
-    DIR *d = opendir(store);
-    time_t now = time(NULL);
-    unsigned removed = 0;
-    if (d == NULL)
-        return 0;
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        char path[PATH_MAX];
-        struct stat st;
-        if (strncmp(e->d_name, "sha256-", 7) == 0)
-            removed += remove_unused(store, e->d_name, kept, now);
-        else if ((strncmp(e->d_name, "old-", 4) == 0 || strncmp(e->d_name, "new-", 4) == 0) &&
-                 rundir_path(path, store, e->d_name, NULL) && stat(path, &st) == 0 &&
-                 now - st.st_mtime > KEPT_SECONDS)
-            fetch_remove(path);
-    }
-    closedir(d);
-    return removed;
-}
-
 static int sweep_all(const char *store, const char *logs)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    unsigned images = sweep(store, 0);
+    unsigned images = image_sweep(store, 0);
     fprintf(stderr, "removed %s rotated logs and %u images that nothing used\n", logs, images);
     return 0;
 }
@@ -264,7 +259,7 @@ static int fetch(struct fetch *f)
     int rc = FETCH_DONE;
     if (!images_find(&found, f->store, f->reference, &f->mem)) {
         rc = fetch_was_refused(f) ? fetch_refuse(f) : bring(f);
-        (void)sweep(f->store, KEPT_SECONDS);
+        (void)image_sweep(f->store, KEPT_SECONDS);
     }
     close(lock);
     return rc;
@@ -278,6 +273,8 @@ int main(int argc, char **argv)
     }
     if (argc == 4 && strcmp(argv[1], "get") == 0)
         return artifact_get(argv[2], argv[3]);
+    if (argc == 4 && strcmp(argv[1], "unzstd") == 0)
+        return image_zstd_decompress(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "sweep") == 0)
         return sweep_all(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "seccomp") == 0)
