@@ -119,6 +119,7 @@ kith_files = files(
     'kith/check.c',
     'kith/compat_0_1.c',
     'kith/compose.c',
+    'kith/copy.c',
     '../image/image_inspect.c',
     'kith/deploy.c',
     'kith/deploy_wait.c',

@@ -57,6 +57,7 @@ const struct native_verb native_verbs[] = {
     {"volumes", METHOD_GET, "/api/v1/volumes", NULL},
     {"volumes", METHOD_GET, "/api/v1/volumes/:", NULL},
     {"volume create", METHOD_PUT, "/api/v1/volumes/:", NULL},
+    NOT_HERE("cp", "reads and writes files on the user's machine"),
     NOT_HERE("volume import", "reads files on the user's machine"),
     {"volume move", METHOD_POST, "/api/v1/volumes/:/move", NULL},
     {"volume move", METHOD_POST, "/api/v1/volumes/:/replace", NULL},

@@ -1,4 +1,6 @@
 /* `kith exec`: a program where an instance runs, with this terminal, or this standard input and output. */
+#include "cmd/kith/exec.h"
+
 #include "base/mem.h"
 #include "cmd/kith/ask.h"
 #include "wire/frame.h"
@@ -31,6 +33,7 @@ struct conversation {
     struct exec question;
     uint8_t input[EXEC_INPUT_MAX]; /* that has not been taken */
     size_t input_len;
+    int in_fd, out_fd;
     bool terminal;
     uint32_t wait_ms;
 };
@@ -74,10 +77,10 @@ static void enter_terminal(struct conversation *c)
 
 static void read_input(struct conversation *c)
 {
-    struct pollfd in = {.fd = STDIN_FILENO, .events = POLLIN};
+    struct pollfd in = {.fd = c->in_fd, .events = POLLIN};
 
     while (!c->question.input_ends && c->input_len < sizeof(c->input) && poll(&in, 1, 0) > 0) {
-        ssize_t got = read(STDIN_FILENO, c->input + c->input_len, sizeof(c->input) - c->input_len);
+        ssize_t got = read(c->in_fd, c->input + c->input_len, sizeof(c->input) - c->input_len);
 
         if (got > 0) {
             c->input_len += (size_t)got;
@@ -158,7 +161,7 @@ static bool go_on(struct conversation *c, int *ret_status)
     if (c->wait_ms > WAIT_TYPED_MS)
         c->wait_ms = WAIT_TYPED_MS;
     *ret_status = said->status < 0 ? 128 - (int)said->status : (int)said->status;
-    if (!write_all(STDOUT_FILENO, said->output) || !write_all(STDERR_FILENO, said->errors))
+    if (!write_all(c->out_fd, said->output) || !write_all(STDERR_FILENO, said->errors))
         interrupted = SIGPIPE;
     if (c->question.end)
         *ret_status = 128 + interrupted;
@@ -171,7 +174,7 @@ int kith_exec(struct kith *k)
     struct bytes argv[EXEC_ARGV_MAX_ITEMS];
     int status = KITH_DONE;
 
-    *c = (struct conversation){.k = k, .wait_ms = WAIT_SHORT_MS};
+    *c = (struct conversation){.k = k, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
     c->question.instance = bytes_str(kith_word(k, 0));
     c->question.session = ask_fresh_id();
     for (const char *word; (word = kith_word(k, (int)c->question.argv_n + 1)) != NULL;) {
@@ -199,12 +202,35 @@ int kith_exec(struct kith *k)
     return status;
 }
 
+int exec_piped(struct kith *k, const char *instance, const char *const argv[], int in_fd,
+               int out_fd)
+{
+    struct conversation *c = mem_alloc(sizeof(*c));
+    struct bytes words[EXEC_ARGV_MAX_ITEMS];
+    struct wire_error err;
+    int status = KITH_DONE;
+
+    *c = (struct conversation){.k = k, .in_fd = in_fd, .out_fd = out_fd, .wait_ms = WAIT_SHORT_MS};
+    c->question = (struct exec){.instance = bytes_str(instance),
+                                .session = ask_fresh_id(),
+                                .argv = words,
+                                .input_ends = in_fd < 0};
+    for (; argv[c->question.argv_n]; c->question.argv_n++)
+        words[c->question.argv_n] = bytes_str(argv[c->question.argv_n]);
+    if (wire_check(frame_kind(WIRE_EXEC)->type, &c->question, &err))
+        status = kith_usage(k, "%s: %s", err.field, err.why);
+    for (bool more = status == KITH_DONE; more;)
+        more = go_on(c, &status);
+    mem_free(c);
+    return status;
+}
+
 int kith_exec_connect(struct kith *k, uint16_t port)
 {
     struct conversation *c = mem_alloc(sizeof(*c));
     int status = KITH_DONE;
 
-    *c = (struct conversation){.k = k, .wait_ms = WAIT_SHORT_MS};
+    *c = (struct conversation){.k = k, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
     c->question = (struct exec){
         .instance = bytes_str(kith_word(k, 0)), .session = ask_fresh_id(), .connect = port};
     signal(SIGINT, on_interrupt);

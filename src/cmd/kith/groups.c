@@ -32,7 +32,7 @@ const struct verb_group verb_groups[] = {
      {"batch", "commands", "blame service", "undo", "conflicts", "refs", "registry",
       "registry stale", "registry collect", "registry migrate"}},
     {"Data",
-     {"volumes", "volume create", "volume import", "volume move", "volume rm", "data", "move",
+     {"volumes", "volume create", "volume import", "volume move", "volume rm", "cp", "data", "move",
       "rebalance", "backup"}},
     {"Messages, keys and locks",
      {"publish", "subscribe", "messages", "messages grow", "messages join", "messages pass",

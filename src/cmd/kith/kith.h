@@ -111,6 +111,7 @@ int kith_report(struct kith *k);
 int kith_events(struct kith *k);
 int kith_logs(struct kith *k);
 int kith_exec(struct kith *k);
+int kith_cp(struct kith *k);
 int kith_profile(struct kith *k);
 int kith_import_compose(struct kith *k);
 int kith_validate(struct kith *k);

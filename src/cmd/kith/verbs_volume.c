@@ -1,4 +1,4 @@
-/* The subcommands for named volumes. */
+/* The subcommands for named volumes and files. */
 #include "cmd/kith/verbs.h"
 #include "cmd/kith/volumes.h"
 
@@ -24,6 +24,11 @@ static const struct verb verbs[] = {
      "move goes on without it. Naming the present host cancels a move.\n"
      "If the volume's host is down permanently, --empty lets the services start with empty volumes.\n",
      kith_volume_move},
+    {"cp", "SERVICE:PATH LOCAL | LOCAL SERVICE:PATH", 2, 2, F(STACK),
+     "copy a file or directory out of or into a running instance",
+     "It runs sh and tar in the instance, as its user, and so reaches its volumes too. SERVICE/SLOT names one replica.\n"
+     "If the destination is a directory, the copy is put into it. A local directory that exists is not merged.\n",
+     kith_cp},
     {"volume rm", "NAME...", 1, CHANGE_NAMES_MAX, 0, "delete volumes with their files",
      "A volume that a service mounts is refused, even if that service is stopped.\n",
      kith_volume_rm},

@@ -1,0 +1,163 @@
+/* `kith cp`: files into and out of a running instance, by its own sh and tar. */
+#include "cmd/kith/exec.h"
+#include "cmd/kith/program.h"
+#include "cmd/kith/short_names.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct copy {
+    struct kith *k;
+    const char *instance, *remote, *local;
+    struct arena mem;
+};
+
+static char *directory_of(struct copy *c, const char *path)
+{
+    return dirname(arena_str(&c->mem, bytes_str(path)));
+}
+
+/* With ./ in front, so that it is no option. */
+static char *name_of(struct copy *c, const char *path)
+{
+    return arena_printf(&c->mem, "./%s", basename(arena_str(&c->mem, bytes_str(path))));
+}
+
+/* The paths are arguments, and never part of the script. */
+static int run_remote(struct copy *c, const char *script, const char *first, const char *second,
+                      int in_fd, int out_fd)
+{
+    return exec_piped(c->k, c->instance,
+                      (const char *[]){"sh", "-c", script, "sh", first, second, NULL}, in_fd,
+                      out_fd);
+}
+
+static int failed(const struct copy *c)
+{
+    return kith_failed("the copy has failed; it needs a running %s that has sh and tar",
+                       c->instance);
+}
+
+static int send_archive(struct copy *c, const char *directory, const char *name)
+{
+    struct local_program tar;
+
+    if (local_program_start(
+            &tar, (const char *[]){"tar", "--create", "--file=-", "--no-unquote",
+                                   arena_printf(&c->mem, "--directory=%s", directory), name, NULL}))
+        return KITH_FAILED;
+    int status = run_remote(c, "mkdir -p -- \"$1\" && exec tar -x -o -f - -C \"$1\"", c->remote,
+                            NULL, tar.fd, STDOUT_FILENO);
+    int ended = local_program_end(&tar, /* abandon= */ status != 0);
+
+    return status ? failed(c) : ended;
+}
+
+static int copy_in(struct copy *c)
+{
+    int fd = open(c->local, O_RDONLY | O_CLOEXEC);
+    struct stat st;
+    int status;
+
+    if (fd < 0 || fstat(fd, &st) != 0) {
+        status = kith_failed("cannot read %s: %s", c->local, strerror(errno));
+    } else if (!S_ISDIR(st.st_mode)) {
+        const char *script = arena_printf(
+            &c->mem, "f=$1; [ -d \"$f\" ] && f=$f/$2; cat >\"$f\" && chmod %o -- \"$f\"",
+            st.st_mode & 0777);
+
+        status = run_remote(c, script, c->remote, name_of(c, c->local), fd, STDOUT_FILENO)
+                     ? failed(c)
+                     : KITH_DONE;
+    } else if (run_remote(c, "[ -d \"$1\" ]", c->remote, NULL, -1, STDOUT_FILENO) == 0) {
+        status = send_archive(c, directory_of(c, c->local), name_of(c, c->local));
+    } else {
+        status = send_archive(c, c->local, ".");
+    }
+    if (fd >= 0)
+        close(fd);
+    return status;
+}
+
+static int unpack_into(struct copy *c, const char *staging)
+{
+    const char *archive = arena_printf(&c->mem, "%s/archive", staging),
+               *files = arena_printf(&c->mem, "%s/files", staging);
+    int fd = open(archive, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    struct buf said = {0};
+    int status = fd < 0 || mkdir(files, 0755) != 0
+                     ? kith_failed("cannot write in %s: %s", staging, strerror(errno))
+                     : KITH_DONE;
+
+    if (status == KITH_DONE &&
+        run_remote(c, "exec tar -c -f - -C \"$1\" \"$2\"", directory_of(c, c->remote),
+                   name_of(c, c->remote), -1, fd))
+        status = failed(c);
+    if (fd >= 0)
+        close(fd);
+    if (status == KITH_DONE)
+        status = local_program_output(&said, (const char *[]){"tar", "--extract", "--force-local",
+                                                              "--no-same-owner",
+                                                              "--no-same-permissions", "--file",
+                                                              archive, "--directory", files, NULL});
+    buf_deinit(&said);
+    return status;
+}
+
+/* The archive comes from the container, so it is unpacked aside, and only the name that was asked for is taken. */
+static int copy_out(struct copy *c)
+{
+    const char *name = name_of(c, c->remote);
+    bool whole = strcmp(name, "./.") == 0 || strcmp(name, ".//") == 0;
+    struct stat st;
+    const char *target = !whole && stat(c->local, &st) == 0 && S_ISDIR(st.st_mode)
+                             ? arena_printf(&c->mem, "%s/%s", c->local, name + 2)
+                             : c->local;
+    char *staging = arena_printf(&c->mem, "%s/.kith-cp-XXXXXX", directory_of(c, target));
+    struct buf said = {0};
+
+    if (strcmp(name, "./..") == 0)
+        return kith_usage(c->k, "name the directory itself, not %s", c->remote);
+    if (!mkdtemp(staging))
+        return kith_failed("cannot write beside %s: %s", target, strerror(errno));
+    int status = unpack_into(c, staging);
+
+    if (status == KITH_DONE &&
+        rename(arena_printf(&c->mem, "%s/files/%s", staging, whole ? "" : name), target) != 0)
+        status = kith_failed("cannot create %s: %s", target, strerror(errno));
+    (void)local_program_output(&said, (const char *[]){"rm", "-rf", "--", staging, NULL});
+    buf_deinit(&said);
+    return status;
+}
+
+/* As with docker cp, a local path with a colon starts with / or a dot. */
+static const char *remote_colon(const char *word)
+{
+    return word[0] == '/' || word[0] == '.' || word[0] == ':' ? NULL : strchr(word, ':');
+}
+
+int kith_cp(struct kith *k)
+{
+    const char *from = kith_word(k, 0), *to = kith_word(k, 1);
+    const char *remote = remote_colon(from) ? from : to, *colon = remote_colon(remote);
+    struct copy c = {.k = k, .local = remote == from ? to : from};
+
+    if (!colon || !colon[1] || remote_colon(c.local))
+        return kith_usage(k, "one of the two has to be SERVICE:PATH, and the other a local path");
+    c.remote = colon + 1;
+    k->args.words_n = 1;
+    k->args.words[0] = arena_str(&c.mem, bytes_of(remote, (size_t)(colon - remote)));
+    int status = short_names_resolve(k, &c.mem);
+
+    c.instance = kith_word(k, 0);
+    if (status == KITH_DONE)
+        status = remote == from ? copy_out(&c) : copy_in(&c);
+    arena_deinit(&c.mem);
+    return status;
+}
