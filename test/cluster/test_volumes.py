@@ -143,8 +143,26 @@ def a_seed_fills_a_volume_once(cluster):
     start(cluster, "seeded", "mounts: [{volume: seeded, at: /s, seed: ./seed}]")
     inside(cluster, "seeded", "echo own > /s/b")
     write(cluster, "seed/a", "second")
+    again = kith(cluster, "apply", service_file(cluster, "seeded", "mounts: [{volume: seeded, at: /s, seed: ./seed}]"), check=False)
+    expect("a warning, and no new version", ("NOT deployed" in again.stderr, "unchanged" in again.stdout), (True, True))
     start(cluster, "seeded", "mounts: [{volume: seeded, at: /s, seed: ./seed}]\nenv: {CHANGED: yes}")
     expect("the files", inside(cluster, "seeded", "cat /s/a /s/b"), "firstown")
+
+
+def files_are_copied_in_and_out(cluster):
+    """`kith cp` copies files and directories under their own or a new name, whatever characters that has."""
+    name = "-a $(b) 'c'"
+    source = os.path.dirname(write(cluster, "tree/" + name, "x" * 300_000))
+    kith(cluster, "cp", source, "seeded:/s")
+    kith(cluster, "cp", source, "seeded:/s/renamed")
+    kith(cluster, "cp", os.path.join(source, name), "seeded:/s/file")
+    expect("inside", inside(cluster, "seeded", "stat -c %s /s/tree/* /s/renamed/* /s/file").split(), ["300000"] * 3)
+    out = os.path.dirname(write(cluster, "out/other", ""))
+    kith(cluster, "cp", "seeded:/s/tree", out)
+    kith(cluster, "cp", "seeded:/s/tree/" + name, out + "/single")
+    expect("outside", [os.path.getsize(os.path.join(out, path)) for path in ("tree/" + name, "single")], [300_000] * 2)
+    assert "No such file" in refusal(cluster, "cp", "seeded:/absent", out)
+    expect("what is left", sorted(os.listdir(out)), ["other", "single", "tree"])
 
 
 def shipped_files_follow_the_version(cluster):
@@ -196,7 +214,7 @@ def main():
         cluster.wait_alive(30)
         return story(*on(cluster, replicas_and_services_share_a_volume, a_group_moves_with_every_write, a_drain_moves_volumes,
                          a_mounted_volume_is_not_removed, an_import_keeps_owners_and_times, a_seed_fills_a_volume_once,
-                         shipped_files_follow_the_version, the_death_of_a_host))
+                         files_are_copied_in_and_out, shipped_files_follow_the_version, the_death_of_a_host))
 
 
 if __name__ == "__main__":

@@ -60,8 +60,9 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_OBJECT] = {"object", 0, FLAG_TEXT, "OBJECT",
                      "only about this, such as service:web, 'key:shop/*' or just web"},
     [FLAG_MONTH] = {"month", 0, FLAG_SWITCH, NULL, "of the last 30 days only"},
-    [FLAG_EMPTY] = {"empty", 0, FLAG_SWITCH, NULL,
-                    "start it without its data, whose host is not there"},
+    [FLAG_EMPTY] =
+        {"empty", 0, FLAG_SWITCH, NULL,
+         "go on with empty data: their host is lost, or Docker's volumes are not wanted"},
     [FLAG_HOST] = {"host", 0, FLAG_TEXT, "HOST", "the host that stores it; default: Kith chooses"},
     [FLAG_FROM_DOCKER] = {"from-docker", 0, FLAG_SWITCH, NULL,
                           "the source is a volume of the local Docker"},

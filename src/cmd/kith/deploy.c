@@ -96,6 +96,7 @@ static int prepare(struct kith *k, struct deploying *d)
         if (upload_mount(k, m->mount, m->path, m->owner))
             return KITH_FAILED;
     }
+    upload_keep_seeds(k);
     struct bytes *inactive = arena_array(&d->mem, d->project.inactive->count, sizeof(*inactive));
 
     for (uint32_t i = 0; i < d->project.inactive->count; i++)

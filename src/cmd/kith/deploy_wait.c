@@ -11,7 +11,7 @@
 #define REQUEST_MS 2000
 #define POLL_US    100000
 #define CRASH_LOOP_EXITS                                                                           \
-    8 /* with Docker's backoff about 13 s, in which a dependency may still come up */
+    9 /* a dependency may come up meanwhile, and an update is rolled back earlier (TRIAL_EXITS) */
 #define LOG_LINES 20
 
 struct watched {

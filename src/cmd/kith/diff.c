@@ -4,6 +4,7 @@
 #include "cmd/kith/digests.h"
 #include "cmd/kith/files.h"
 #include "cmd/kith/object.h"
+#include "cmd/kith/upload.h"
 #include "spec/service_write.h"
 #include "view/view.h"
 
@@ -132,6 +133,8 @@ int kith_diff(struct kith *k)
     json_t *list = json_array();
     int status = files_read(k, &file, &mem, "");
 
+    if (status == KITH_DONE)
+        upload_keep_seeds(k);
     if (status == KITH_DONE)
         digests_pin(k, &file, &mem);
 

@@ -160,6 +160,22 @@ static bool half_a_verb(const char *word, struct buf *why)
     return false;
 }
 
+/* What users of Docker type. */
+static bool has_other_name(const struct args *args, struct buf *why)
+{
+    static const char *const names[][3] = {
+        {"up", NULL, "deploy"},      {"compose", "up", "deploy"},  {"compose", "down", "down"},
+        {"compose", "ps", "ps"},     {"compose", "logs", "logs"},  {"stack", "deploy", "deploy"},
+        {"volume", "ls", "volumes"}, {"volume", "list", "volumes"}};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names) && !why->len; i++) {
+        if (strcmp(args->words[0], names[i][0]) == 0 &&
+            (!names[i][1] || (args->words_n > 1 && strcmp(args->words[1], names[i][1]) == 0)))
+            buf_printf(why, "that is called `kith %s`", names[i][2]);
+    }
+    return why->len > 0;
+}
+
 const struct verb *help_find(const struct args *args, int *ret_words, struct buf *why)
 {
     for (size_t i = 0; i < kith_verb_count(); i++)
@@ -169,7 +185,7 @@ const struct verb *help_find(const struct args *args, int *ret_words, struct buf
         buf_str(why, "what shall be done? Give a verb, such as `kith members`");
         return NULL;
     }
-    if (half_a_verb(args->words[0], why))
+    if (has_other_name(args, why) || half_a_verb(args->words[0], why))
         return NULL;
     const char *near = nearest_verb(args);
 
@@ -192,8 +208,11 @@ int help_check(const struct verb *verb, const struct args *args, int words, stru
     if (n < verb->words_min)
         buf_printf(why, "kith %s wants %s", verb->name, verb->words);
     else if (n > verb->words_max)
-        buf_printf(why, "kith %s: '%s' is too much", verb->name,
-                   args->words[words + verb->words_max]);
+        buf_printf(why, "kith %s: '%s' is too much%s", verb->name,
+                   args->words[words + verb->words_max],
+                   verb->words_max == 0 && verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)
+                       ? "; name a file with -f"
+                       : "");
     else
         return 0;
     return KITH_USAGE;

@@ -43,8 +43,32 @@ static bool compare(const char *word, const char **names, size_t n)
     return near != NULL;
 }
 
+/* The short name of a stack's volume is offered its full one. */
+static void suggest_volume(struct kith *k, const char *word)
+{
+    struct ask a = ask_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, TIMEOUT_MS);
+    const struct volume_list *all = a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST
+                                        ? a.answer
+                                        : &(struct volume_list){0};
+    const char **names = arena_array(&k->mem, all->volumes_n, sizeof(*names));
+
+    for (size_t i = 0; i < all->volumes_n; i++) {
+        names[i] = arena_str(&k->mem, all->volumes[i].name);
+        if (strcmp(names[i], arena_printf(&k->mem, BYTES_FMT "_%s",
+                                          BYTES_ARG(all->volumes[i].stack), word)) == 0) {
+            kith_tell("did you mean %s?", names[i]);
+            return;
+        }
+    }
+    (void)compare(word, names, all->volumes_n);
+}
+
 void suggest_names(struct kith *k)
 {
+    if (bytes_starts(bytes_str(k->verb->name), bytes_str("volume "))) {
+        suggest_volume(k, kith_word(k, 0));
+        return;
+    }
     size_t services_n, members_n;
     const char **services = service_names(k, &services_n);
     const char **members = member_names(k, &members_n);

@@ -26,9 +26,10 @@ struct upload {
     struct upload *next;
     const char *path;
     enum packing packing;
-    int archive_fd;       /* PACKING_NONE */
-    struct put_blob blob; /* without offset and data */
-    struct bytes volume;  /* that it seeds */
+    int archive_fd;           /* PACKING_NONE */
+    struct put_blob blob;     /* without offset and data */
+    struct mount_spec *seeds; /* borrowed; NULL: it is no seed, or that has been looked at */
+    bool needless;
     struct arena mem;
 };
 
@@ -193,7 +194,7 @@ int upload_mount(struct kith *k, struct mount_spec *mount, const char *path,
     u->blob = (struct put_blob){.transient = seeds,
                                 .service = arena_bytes(&u->mem, owner->name),
                                 .stack = arena_bytes(&u->mem, owner->stack.name)};
-    u->volume = arena_bytes(&u->mem, seeds ? mount->volume : bytes_str(""));
+    u->seeds = seeds ? mount : NULL;
     const struct upload *packed = find_packed(u);
 
     if (packed) {
@@ -335,17 +336,32 @@ static const struct blob_copies *ask_copies(struct kith *k, const struct upload 
                ret_status);
 }
 
-/* One that is still being created may have lost its seed. */
-static bool has_volume(struct kith *k, const struct upload *u)
+static void keep_seed(struct kith *k, struct upload *u)
 {
-    struct ask a = u->volume.len
-                       ? ask_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){.name = u->volume},
-                                  ASK_TIMEOUT_MS)
-                       : (struct ask){0};
+    struct ask a = ask_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){.name = u->seeds->volume},
+                            ASK_TIMEOUT_MS);
     const struct volume_list *list =
-        a.kind == WIRE_VOLUME_LIST && a.result == KITH_CLIENT_OK ? a.answer : NULL;
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.answer : NULL;
 
-    return list && list->volumes_n && list->volumes[0].state != VOLUME_STATE_CREATING;
+    if (!list || !list->volumes_n ||
+        list->volumes->state == VOLUME_STATE_CREATING) /* which may have lost its seed */
+        return;
+    u->needless = true;
+    u->seeds->seed = arena_bytes(&u->mem, list->volumes->seed);
+    if (!bytes_equal(u->seeds->seed, u->blob.digest) && !find_packed(u))
+        kith_tell(
+            "warning: changes in %s are NOT deployed, because it only fills the volume " BYTES_FMT
+            " once. Mount it read-only (:ro) to ship it with each version, or use `kith cp`",
+            u->path, BYTES_ARG(u->seeds->volume));
+}
+
+void upload_keep_seeds(struct kith *k)
+{
+    for (struct upload *u = k->uploads; u; u = u->next) {
+        if (u->seeds)
+            keep_seed(k, u);
+        u->seeds = NULL;
+    }
 }
 
 static int send_missing(struct kith *k, struct upload *u)
@@ -354,7 +370,7 @@ static int send_missing(struct kith *k, struct upload *u)
     int status = KITH_DONE;
     const struct blob_copies *is = ask_copies(k, u, &status);
 
-    if (!is || (is->copies && (is->durable || u->blob.transient)) || has_volume(k, u))
+    if (!is || (is->copies && (is->durable || u->blob.transient)) || u->needless)
         return status;
     status = read_archive(u, send_part, &s);
     return status == KITH_DONE && s.blob.offset != s.blob.size ? changed(u) : status;
@@ -383,6 +399,7 @@ int upload_finish(struct kith *k)
 {
     int status = KITH_DONE;
 
+    upload_keep_seeds(k);
     for (struct upload *u = k->uploads; u && status == KITH_DONE; u = u->next)
         status = send_missing(k, u);
     kith_time until_us = ask_now() + ask_timeout_ms(k, COPIES_TIMEOUT_MS) * KITH_MS / 2;

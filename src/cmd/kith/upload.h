@@ -22,7 +22,11 @@ int upload_service_file(struct kith *k, struct service_file *file, struct arena 
 /* For a new volume: a directory with owners, modes and times, a tar archive, or "-" for one on standard input. */
 int upload_import(struct kith *k, const char *source, struct bytes stack, struct bytes *ret_digest);
 
-/* Sends what the cluster lacks, and waits until shipped files have their copies. The seed of an existing volume is left out. */
+/* Gives each mount of an existing volume the seed that this had, so that later local changes make no new version, and
+ * warns of them. The mounts must still be valid. */
+void upload_keep_seeds(struct kith *k);
+
+/* Does that too. Sends what the cluster lacks, and waits until shipped files have their copies. The seed of an existing volume is left out. */
 int upload_finish(struct kith *k);
 void upload_forget(struct kith *k);
 

@@ -32,16 +32,28 @@ static bool is_current(const struct catalog *c, const struct service *s, const s
     return is;
 }
 
+/* In a stack, a new version that exits with status 0 cannot take over from a server that still runs. */
+static bool has_succeeded(const struct catalog *c, const struct instance *i)
+{
+    const struct service_spec *spec =
+        i->succeeded && instance_done(i) ? service_spec(c, i->service) : NULL;
+    struct slot slot = instance_slot(i);
+
+    if (spec && spec->stack.name.len && !i->service->job)
+        return slot_first(c, i->service, &slot) == NULL;
+    return i->succeeded && instance_done(i);
+}
+
 static bool is_well(const struct catalog *c, const struct instance *i)
 {
-    return (!i->young && instance_serves(c, i)) || (i->succeeded && instance_done(i));
+    return (!i->young && instance_serves(c, i)) || has_succeeded(c, i);
 }
 
 /* A stack's service is not restarted by default, so one exit with an error is how its new version fails. */
 static bool tries(const struct catalog *c, const struct service *s, const struct instance *i)
 {
     const struct service_spec *spec = i->done ? service_spec(c, s) : NULL;
-    bool over = i->done && !(spec && spec->stack.name.len && !i->succeeded);
+    bool over = i->done && !(spec && spec->stack.name.len && !has_succeeded(c, i));
     struct arena mem = {0};
     bool does =
         ulid_equal(instance_spec(i), &s->row.spec) && !over && !instance_says(i, &mem)->waits_n;

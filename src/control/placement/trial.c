@@ -54,12 +54,13 @@ static struct trial *need(struct trials *all, const struct service *s, kith_time
     return trial;
 }
 
-static void decide(struct context *c, struct turn *t, const struct service *s, bool bad,
-                   struct bytes why)
+static void decide(struct context *c, struct turn *t, const struct service *s,
+                   struct version_row row)
 {
-    struct version_row row = {.bad = bad, .why = why, .at_ms = t->wall_us / KITH_MS};
     struct buf key = {0}, value = {0};
 
+    row.why = wire_text_clip(row.why, VERSION_ROW_WHY_MAX);
+    row.at_ms = t->wall_us / KITH_MS;
     version_key(&key, &s->id, &s->row.spec);
     version_row_encode(&value, &row);
     (void)context_put(c, t, TABLE_ID_VERSION, buf_bytes(&key), buf_bytes(&value), /* major= */ 0);
@@ -75,7 +76,8 @@ static void go_back(struct context *c, struct turn *t, const struct service *s,
                                    BYTES_ARG(node_name(&c->catalog, instance_node(i))),
                                    BYTES_ARG(instance_says(i, &mem)->reason));
 
-    decide(c, t, s, /* bad= */ true, wire_text_clip(bytes_str(why), VERSION_ROW_WHY_MAX));
+    decide(c, t, s,
+           (struct version_row){.bad = true, .why = bytes_str(why), .instance = *instance_id(i)});
     arena_deinit(&mem);
 }
 
@@ -98,17 +100,32 @@ static bool is_impossible(const struct instance *i)
     return ret;
 }
 
+/* Its predecessor may have been stopped for it, so a stack's service does not wait out the whole time. */
+static bool is_crash_looping(const struct service_spec *spec, struct trial *trial,
+                             const struct instance *i)
+{
+    struct arena mem = {0};
+    uint32_t ends = instance_says(i, &mem)->ends;
+
+    arena_deinit(&mem);
+    if (!ulid_equal(&trial->instance, instance_id(i)) || ends < trial->ends) {
+        trial->instance = *instance_id(i);
+        trial->ends = ends;
+    }
+    return spec->stack.name.len && ends - trial->ends >= TRIAL_EXITS;
+}
+
 static kith_time rollback_us(const struct service_spec *spec)
 {
     return spec->rollback_ms ? spec->rollback_ms * KITH_MS : TRIAL_ROLLBACK;
 }
 
-static kith_time rollback_at(const struct service_spec *spec, const struct trial *trial,
+static kith_time rollback_at(const struct service_spec *spec, struct trial *trial,
                              const struct instance *tries)
 {
     if (spec->rollback_ms == UINT32_MAX)
         return KITH_NEVER;
-    if (!trial->changed && is_impossible(tries))
+    if (!trial->changed && (is_impossible(tries) || is_crash_looping(spec, trial, tries)))
         return trial->since_us;
     return trial->since_us + rollback_us(spec);
 }
@@ -165,7 +182,7 @@ void trial_settle(struct place *place, struct context *c, struct turn *t, const 
     else if ((good || trial) && members_feature(c->catalog.members) < FEATURE_VERSIONS)
         *at_us = kith_time_min(*at_us, t->now_us + TRIAL_AGAIN);
     else if (good)
-        decide(c, t, s, /* bad= */ false, (struct bytes){0});
+        decide(c, t, s, (struct version_row){.bad = false});
     else if (trial)
         go_back(c, t, s, p.tries);
 }
@@ -197,7 +214,7 @@ static void hear(struct context *c, struct turn *t, const struct mesh_info *info
                                    (unsigned)info->bad_errors, (unsigned)info->bad_requests,
                                    BYTES_ARG(node_name(&c->catalog, &c->self)));
 
-    decide(c, t, s, /* bad= */ true, wire_text_clip(bytes_str(why), VERSION_ROW_WHY_MAX));
+    decide(c, t, s, (struct version_row){.bad = true, .why = bytes_str(why)});
     arena_deinit(&mem);
 }
 

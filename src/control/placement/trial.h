@@ -6,7 +6,7 @@
  *
  *   good   as many slots are well with it as were before, and none is on another version
  *   bad    some instance that has it was not well, and no further one got well with it, for the specification's
- *          `rollback`; at once when it could not even be started, and none is well with it
+ *          `rollback`; at once when none is well with it and it could not be started or, in a stack, exited TRIAL_EXITS times
  *
  * A check may pass where every call fails: so whatever was decided, a version is bad, too, when the mesh of some host
  * finds within `rollback` that calls to it fail much more often than to the one before (mesh/rollouts.h).
@@ -28,7 +28,8 @@
 #define TRIAL_ROLLBACK (5 * KITH_MIN) /* where a specification says nothing */
 #define TRIAL_PAUSE                                                                                \
     (10 * KITH_SEC) /* nobody has it for so long: when somebody has again, the time begins again */
-#define TRIALS_MAX 1024u
+#define TRIAL_EXITS 7u /* about 10 s with the backoff of Compose services */
+#define TRIALS_MAX  1024u
 
 struct context;
 struct place;
@@ -36,7 +37,9 @@ struct place;
 /* A version that somebody has, and is not well with. */
 struct trial {
     struct ulid service, spec;
-    uint32_t changed; /* slots that were well with it */
+    uint32_t changed;     /* slots that were well with it */
+    struct ulid instance; /* that tries it, */
+    uint32_t ends;        /* and how often that had exited when it was first seen */
     kith_time since_us;
     kith_time gone_us; /* since when nobody has it; 0: somebody has */
 };

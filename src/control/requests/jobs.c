@@ -189,10 +189,11 @@ static struct service *find(struct context *c, struct turn *t, const struct inco
     if (!s)
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
     else if (!s->job)
-        turn_fail(t, in, FAIL_CODE_REJECTED,
-                  BYTES_FMT
-                  " is no job: it runs all the time (job: manual in its file makes it one)",
-                  BYTES_ARG(name));
+        turn_fail(
+            t, in, FAIL_CODE_REJECTED,
+            BYTES_FMT
+            " is no job: it runs all the time (job: manual in its file makes it one); `kith run SERVICE -- COMMAND` runs a command beside it",
+            BYTES_ARG(name));
     return s && s->job ? s : NULL;
 }
 

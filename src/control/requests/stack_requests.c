@@ -1,6 +1,7 @@
 #include "control/requests/stack_requests.h"
 
 #include "control/catalog/progress.h"
+#include "control/catalog/versions.h"
 #include "control/commands/deploy.h"
 #include "control/commands/resize.h"
 #include "control/common/reply.h"
@@ -31,10 +32,13 @@ static void find_failure(const struct listing *l, const struct service *s,
 {
     struct bytes back = rollout_back(l->t->state, s, l->mem);
     struct ulid applied = service_applied(s);
+    struct version_row verdict;
     const struct instance *i;
 
     if (back.len)
         ret->failure = bytes_str(arena_printf(l->mem, "rolled back: " BYTES_FMT, BYTES_ARG(back)));
+    if (back.len && version_verdict(l->t->state, &s->id, &applied, &verdict, l->mem))
+        ret->instance = verdict.instance;
     INSTANCES_FOREACH (i, service_instances(ret->settled && !back.len ? NULL : s)) {
         const struct instance_row *says = instance_says(i, l->mem);
 

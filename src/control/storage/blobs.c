@@ -306,8 +306,10 @@ static void list_references(struct buf *all, const struct context *c, const stru
     const struct volumes *volumes = &c->catalog.volumes;
     struct row row = {0};
 
-    for (uint32_t k = 0; k < volumes->count; k++)
-        add_reference(all, volumes->items[k].seed);
+    for (uint32_t k = 0; k < volumes->count; k++) {
+        if (volumes->items[k].state == VOLUME_STATE_CREATING)
+            add_reference(all, volumes->items[k].seed);
+    }
     while (state_walk(t->state, TABLE_ID_SPEC, &row)) {
         struct service_spec spec;
         struct arena mem = {0};

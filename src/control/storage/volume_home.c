@@ -101,7 +101,7 @@ static void create(struct volume_work *w, const struct volume *v)
         struct volume *next = volume_draft_edit(&w->draft, v);
 
         next->state = VOLUME_STATE_READY;
-        next->seed = next->note = (struct bytes){0};
+        next->note = (struct bytes){0};
         return;
     }
     if (v->seed.len && !blobs_want(w->blobs, w->context, w->turn, v->seed, /* transient= */ true)) {
