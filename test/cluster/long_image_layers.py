@@ -88,12 +88,18 @@ class Store:
         self.path = os.path.join(parent or self.scratch, "images")
         self.layout = os.path.join(self.scratch, "layout")
 
+    def replace_skopeo(self, script):
+        with open(os.path.join(self.scratch, "skopeo"), "w", encoding="utf-8") as f:
+            f.write("#!/bin/sh\n" + script)
+            os.fchmod(f.fileno(), 0o755)
+
     def write(self, tag, layers, **options):
         images.write_image(self.layout, tag, layers, {}, **options)
         return "oci:%s:%s" % (self.layout, tag)
 
     def begin(self, reference, limit=0):
-        return subprocess.Popen([self.program, self.path, reference, str(limit)], stdout=subprocess.PIPE, text=True)
+        return subprocess.Popen([self.program, self.path, reference, str(limit)], stdout=subprocess.PIPE, text=True,
+                                env={**os.environ, "PATH": self.scratch + ":" + os.environ["PATH"]})
 
     def fetch(self, reference, status=0, says="", limit=0):
         process = self.begin(reference, limit)
@@ -247,6 +253,8 @@ def limits(cluster):
 def too_many_layers(cluster):
     """An image with more layers than overlayfs mounts is refused."""
     store = Store(cluster)
+    # skopeo 1.9 can take minutes to copy so many.
+    store.replace_skopeo('cp -r "%s/." "%s"/new-*/layout' % (store.layout, store.path))
     store.fetch(store.write("deep", [tar()] * 501), WRONG, "501 layers")
 
 
@@ -321,13 +329,9 @@ def tag_and_digest(cluster):
 def certificates(cluster):
     """Certificates are verified for every registry but those on loopback, however its name begins."""
     store = Store(cluster)
-    with open(os.path.join(store.scratch, "skopeo"), "w", encoding="utf-8") as f:
-        f.write('#!/bin/sh\necho "$@" >&2\nexit 1\n')
-        os.fchmod(f.fileno(), 0o755)
+    store.replace_skopeo('echo "$@" >&2; exit 1')
     for host, verify in (("127.0.0.1:5000", "false"), ("localhost", "false"), ("127.example", "true"), ("127.0.0.1.example:1", "true")):
-        said = subprocess.run([store.program, store.path, host + "/x:1", "0"], capture_output=True, text=True, check=False, timeout=60,
-                              env={"PATH": store.scratch + ":" + os.environ["PATH"]}).stdout
-        expect("tls-verify=%s in %r" % (verify, said), "--src-tls-verify=" + verify in said, True)
+        store.fetch(host + "/x:1", WRONG, "--src-tls-verify=" + verify)
 
 
 def registry_unavailable(cluster):
