@@ -136,7 +136,8 @@ def one_host(rows: Rows, rounds: int) -> None:
         for number in range(rounds + 1):  # the first one unpacks the image
             mine = start_seconds(cluster, [cluster.program("kith"), "-a", peer.socket, "deploy", "-f", project], kith_env,
                                  cluster.host(peer), peer.addr)
-            theirs = start_seconds(cluster, [docker.compose, "-f", project, "up", "-d"], docker.env, cluster.outside, cluster.outside_address)
+            theirs = start_seconds(cluster, [docker.compose, "-f", project, "up", "-d"], docker.env, cluster.outside,
+                                   cluster.outside_address)
             if number:
                 start.kith_values.append(mine)
                 start.peer_values.append(theirs)

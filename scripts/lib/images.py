@@ -18,7 +18,8 @@ from cluster import Failed, Skipped, wait
 from fetch import fetched
 
 BUSYBOX = "/bin/busybox"
-NAMES = "sh sleep cat echo httpd wget id ls env ps kill mkdir touch test head dd true false pwd grep seq stat nc hostname tr cut tar chmod".split()
+NAMES = ("sh sleep cat echo httpd wget id ls env ps kill mkdir touch test head dd true false pwd grep seq stat nc "
+         "hostname tr cut tar chmod").split()
 
 
 def need(*programs: str) -> None:

@@ -88,8 +88,10 @@ class SeparateHosts(Cluster):
         for name, target, _ in moves:
             self.peers[0].kith("move", name, target.name)
         for name, target, starts in moves:
-            wait("%s on %s" % (name, target.name), lambda n=name, t=target, s=starts: self.writes_since(n, s) and self.host_of(n) is t, 300, 0.3)
-            found = subprocess.run(["find", os.path.join(target.data, "data", name, "0"), "-ignore_readdir_race", "-not", "-uid", str(target.uid)],
+            wait("%s on %s" % (name, target.name), lambda n=name, t=target, s=starts: self.writes_since(n, s) and self.host_of(n) is t,
+                 300, 0.3)
+            found = subprocess.run(["find", os.path.join(target.data, "data", name, "0"), "-ignore_readdir_race", "-not", "-uid",
+                                    str(target.uid)],
                                    capture_output=True, text=True, check=True)
             expect("files of another owner", found.stdout, "")
 

@@ -45,7 +45,8 @@ container:
 mounts: [{tmpfs: /scratch, options: size=1m}]""")
     expect("names", inside("hostname; echo $HOSTNAME; cat /etc/hostname /proc/sys/kernel/domainname").split(), ["db"] * 3 + ["example.com"])
     expect("/dev/shm", inside("echo $(( $(stat -fc '%b * %S' /dev/shm) ))"), str(128 << 20))
-    expect("limits", inside("ulimit -Sn; ulimit -Hn; cat /proc/sys/kernel/shmmni /proc/self/oom_score_adj").split(), ["500", "600", "77", "300"])
+    expect("limits", inside("ulimit -Sn; ulimit -Hn; cat /proc/sys/kernel/shmmni /proc/self/oom_score_adj").split(), ["500", "600", "77",
+                                                                                                                      "300"])
     expect("groups", inside("id -G").split(), ["0", "50", "4000"])
     expect("privileges", inside("grep -e CapEff -e NoNewPrivs /proc/self/status").split()[1::2], ["0000000000000001", "1"])
     expect("the device", inside("head -c 3 /dev/nothing | tr '\\0' x"), "xxx")

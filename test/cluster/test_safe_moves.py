@@ -33,7 +33,8 @@ def the_data_of_a_job_move(cluster):
     first = holders()[0]
     second = cluster.other_than(first)
     kith("move", "dump", second.name)
-    wait("the data on the other host", lambda: any(d["current"] and d["node_name"] == second.name for d in cluster.peers[0].ask("data", "dump")), 60)
+    wait("the data on the other host", lambda: any(d["current"] and d["node_name"] == second.name
+                                                   for d in cluster.peers[0].ask("data", "dump")), 60)
     kith("run", "dump")
     kith("drain", second.name, "--wait", timeout=120)
     kith("run", "dump")
@@ -63,7 +64,8 @@ def a_service_that_exits_on_the_new_host_returns(cluster):
     start_on_the_first_host(cluster, "picky", '[sh, -c, "echo start >> ${data}/starts; exec %s/sleep 1000"]' % cluster.only_first)
     cluster.peers[0].kith("move", "picky", "h2")
     path = os.path.join(cluster.peers[0].data, "data/picky/0/starts")
-    wait("its return", lambda: os.path.exists(path) and os.path.getsize(path) >= 5 * len("start\n") and cluster.host_of("picky") is cluster.peers[0], 120)
+    wait("its return", lambda: os.path.exists(path) and os.path.getsize(path) >= 5 * len("start\n")
+         and cluster.host_of("picky") is cluster.peers[0], 120)
 
 
 def many_moves_end_and_the_daemons_exit(cluster):

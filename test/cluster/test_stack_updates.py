@@ -29,7 +29,8 @@ def deploy_wrong_command(cluster, keys, command):
 
 def a_crash_loop_is_rolled_back(cluster):
     """The deploy fails with the new version's output, and the version that had stopped for the volume runs again."""
-    expect("the same process", deploy_wrong_command(cluster, "restart: unless-stopped, volumes: [rows:/rows]", "echo the-cause; exit 3"), False)
+    expect("the same process", deploy_wrong_command(cluster, "restart: unless-stopped, volumes: [rows:/rows]", "echo the-cause; exit 3"),
+           False)
 
 
 def an_exit_does_not_replace_a_server(cluster):

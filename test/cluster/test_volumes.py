@@ -77,7 +77,7 @@ def replicas_and_services_share_a_volume(cluster):
 def a_group_moves_with_every_write(cluster):
     """A move takes tied volumes, numeric owners and the last write before the stop along, and leaves no copy."""
     start(cluster, "counter", "mounts: [{volume: results, at: /out}]",
-          program="""[sh, -c, "n=$(busybox tail -n 1 /out/log); while :; do n=$((n + 1)); echo $n >> /out/log; echo $n; sleep 0.01; done"]""")
+          program="""[sh, -c, "n=$(busybox tail -n 1 /out/log); while :; do n=$((n + 1)); echo $n >> /out/log; sleep 0.01; done"]""")
     inside(cluster, "web/0", "busybox chown 33:4242 /data/a")
     before = volume(cluster, "uploads")
     target = other_than(cluster, before["host"])
@@ -129,11 +129,13 @@ def an_import_keeps_owners_and_times(cluster):
                        input=file.read(), capture_output=True, check=True, timeout=120)
     names = ("one", "two", "three")
     start(cluster, "imported", "mounts: [%s]" % ", ".join("{volume: %s, at: /%s, must_exist: true}" % (n, n) for n in names))
-    expect("the files", inside(cluster, "imported", "stat -c '%u:%g:%a:%Y:%s' /*/deep/rows").split(), ["999:998:640:1000000000:1500000"] * 3)
+    expect("the files", inside(cluster, "imported", "stat -c '%u:%g:%a:%Y:%s' /*/deep/rows").split(),
+           ["999:998:640:1000000000:1500000"] * 3)
     assert "never overwrites" in refusal(cluster, "volume", "import", "one", directory)
     assert "tar" in refusal(cluster, "volume", "import", "bad", path)
     assert "No such file" in refusal(cluster, "volume", "import", "bad", directory + "/absent")
-    assert "kith volume create" in refusal(cluster, "apply", service_file(cluster, "waits", "mounts: [{volume: bad, at: /x, must_exist: true}]"))
+    assert "kith volume create" in refusal(cluster, "apply", service_file(cluster, "waits",
+                                                                          "mounts: [{volume: bad, at: /x, must_exist: true}]"))
     kith(cluster, "rm", "--wait", "--", "imported")
 
 

@@ -15,9 +15,10 @@ int local_program_start(struct local_program *ret, const char *const argv[])
     posix_spawn_file_actions_t actions;
     int ends[2];
 
+    *ret = (struct local_program){.name = argv[0], .fd = -1};
     if (pipe2(ends, O_CLOEXEC) != 0)
         return kith_failed("cannot run %s: %s", argv[0], strerror(errno));
-    *ret = (struct local_program){.name = argv[0], .fd = ends[0]};
+    ret->fd = ends[0];
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
     int error = posix_spawnp(&ret->pid, argv[0], &actions, /* attributes= */ NULL,

@@ -11,7 +11,8 @@ struct bytes mounting_stored_key(const struct ulid *node, struct bytes what, str
     uint8_t *key = arena_alloc(mem, sizeof(node->b) + what.len);
 
     memcpy(key, node->b, sizeof(node->b));
-    memcpy(key + sizeof(node->b), what.data, what.len);
+    if (what.len)
+        memcpy(key + sizeof(node->b), what.data, what.len);
     return bytes_of(key, sizeof(node->b) + what.len);
 }
 

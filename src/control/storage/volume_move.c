@@ -207,8 +207,8 @@ static bool could_start(struct volume_work *w, const struct volume *first,
 
         if (task->state == TASK_NEW)
             task_run(task, preflight_ask(w->context, w->turn, spec));
-        all &= has_succeeded(w, first, task, s->row.name) &
-               blobs_want_all(w->blobs, w->context, w->turn, spec);
+        all &= has_succeeded(w, first, task, s->row.name);
+        all &= blobs_want_all(w->blobs, w->context, w->turn, spec);
     }
     return all;
 }

@@ -15,7 +15,7 @@ static void dockers_forms_are_read_and_written_back(void **state)
 
     (void)state;
     for (size_t k = 0; k < sizeof(forms) / sizeof(*forms); k++) {
-        struct published_port port;
+        struct published_port port = {0};
         struct buf text = {0};
 
         assert_null(published_text_read(&port, bytes_str(forms[k])));
@@ -29,7 +29,7 @@ static void other_forms_are_refused(void **state)
 {
     static const char *const wrong[] = {"",        "0",           "65536",      "80/sctp", "81-80",
                                         "1-2:1-3", "[::1]:80:80", "host:80:80", "80:"};
-    struct published_port port;
+    struct published_port port = {0};
 
     (void)state;
     for (size_t k = 0; k < sizeof(wrong) / sizeof(*wrong); k++)

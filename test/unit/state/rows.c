@@ -114,6 +114,24 @@ static bool encode_access(struct buf *out, enum table_id table, uint8_t n)
     return true;
 }
 
+static void encode_of_stacks(struct buf *out, enum table_id table, uint8_t n)
+{
+    switch (table) {
+    case TABLE_ID_NETWORK:
+        network_row_encode(out, &(struct network_row){.claimed_ms = n});
+        break;
+    case TABLE_ID_SERVICE_ADDRESS:
+        service_address_row_encode(out, &(struct service_address_row){.claimed_ms = n});
+        break;
+    case TABLE_ID_STORED:
+        stored_row_encode(out, &(struct stored_row){.bytes = n});
+        break;
+    default:
+        stack_row_encode(out, &(struct stack_row){.deployed_ms = n});
+        break;
+    }
+}
+
 /* Of tables that came later, and of table cluster. */
 static void encode_later(struct buf *out, enum table_id table, uint8_t n)
 {
@@ -141,13 +159,10 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
         break;
     }
     case TABLE_ID_NETWORK:
-        network_row_encode(out, &(struct network_row){.claimed_ms = n});
-        break;
     case TABLE_ID_SERVICE_ADDRESS:
-        service_address_row_encode(out, &(struct service_address_row){.claimed_ms = n});
-        break;
+    case TABLE_ID_STORED:
     case TABLE_ID_STACK:
-        stack_row_encode(out, &(struct stack_row){.deployed_ms = n});
+        encode_of_stacks(out, table, n);
         break;
     case TABLE_ID_TRIAL:
         trial_row_encode(out, &(struct trial_row){.about = n});

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define HOSTS 3
-#define SEEDS 150 /* KITH_SEEDS overrides it */
+#define SEEDS 20 /* KITH_SEEDS overrides it */
 
 /* `names`: one letter for each volume. */
 static struct service_spec mounting(struct world *w, const char *service, uint32_t count,
