@@ -258,16 +258,14 @@ static enum result consider(struct volume_work *w, struct volume_request *r)
     return change->action == VOLUME_ACTION_MOVE ? move(w, r, v, &host) : replace(w, r, v, &host);
 }
 
-/* A host that was forgotten or has left deletes nothing. */
-static void release_departed(struct volume_work *w)
+/* A host that was forgotten deletes nothing. One that has left may only be rebooting. */
+static void release_forgotten(struct volume_work *w)
 {
     const struct volume *v;
 
     VOLUMES_FOREACH (v, w) {
         for (uint32_t k = 0; k < v->leftovers_n; k++) {
-            const struct member *m = members_get(w->context->catalog.members, &v->leftovers[k]);
-
-            if (!m || m->state == MEMBER_STATE_LEFT)
+            if (!members_get(w->context->catalog.members, &v->leftovers[k]))
                 volume_draft_set_leftover(&w->draft, volume_draft_edit(&w->draft, v),
                                           &v->leftovers[k], /* on= */ false);
         }
@@ -330,7 +328,7 @@ void volume_requests_settle(struct volume_requests *all, struct volume_work *w)
     }
     if (w->draft.base->count && control_keys_keeper(w->context, &keeper) &&
         ulid_equal(&keeper, &w->context->self))
-        release_departed(w);
+        release_forgotten(w);
 }
 
 static const char *find_fault(const struct context *c, const struct change_volume *change)
