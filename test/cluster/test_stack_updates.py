@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Deploys of versions that do not work, on a private network."""
 import os
+import re
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
@@ -20,7 +21,10 @@ def deploy_wrong_command(cluster, keys, command):
     project.kith("deploy")
     before = [i["pid"] for i in project.running("server")]
     project.set(COMMAND=command)
-    has(project.kith("deploy", status=1), "rolled back", "| the-cause")
+    said = project.kith("deploy", status=1)
+    has(said, "rolled back", "| the-cause")
+    wait("the failed instance to go", lambda: len(cluster.peers[0].ask("instances", "shop-server", "--all")) == 1, 60)
+    has(cluster.peers[0].kith("logs", re.search(r"kith logs (\w+)", said)[1]), "the-cause")
     wait("the old version", lambda: cluster.get(cluster.outside, cluster.address(1), 8080, "/ok", seconds=1) == "ok", 60)
     same = before == [i["pid"] for i in project.running("server")]
     project.kith("down", "--volumes")

@@ -62,8 +62,10 @@ static bool is_crash_looping(struct watched *w, const struct stack_service *s)
 
 static int fail(struct kith *k, const struct stack_service *s, const char *what, struct bytes why)
 {
-    if (!ulid_is_zero(&s->instance))
+    if (!ulid_is_zero(&s->instance)) {
         logs_tell_last(k, &s->instance, s->name, LOG_LINES);
+        kith_tell("more output: kith logs %s", ulid_text(&s->instance).s);
+    }
     return kith_failed(BYTES_FMT " %s" BYTES_FMT "; see `kith why " BYTES_FMT "`",
                        BYTES_ARG(s->name), what, BYTES_ARG(why), BYTES_ARG(s->service));
 }

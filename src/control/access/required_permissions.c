@@ -6,6 +6,7 @@
 #include "control/catalog/bus_series.h"
 #include "control/catalog/service_status.h"
 #include "control/catalog/spec_fields.h"
+#include "control/catalog/versions.h"
 #include "control/control_internal.h"
 #include "control/requests/find_instance.h"
 #include "control/stacks/stack_rows.h"
@@ -72,9 +73,13 @@ static struct bytes first_part(struct bytes text, struct bytes *rest)
 static struct bytes service_of(const struct needs *n, struct bytes what)
 {
     const struct instance *i = find_instance(&n->control->context, what);
+    struct failed_instance failed;
     struct bytes slot;
+    const struct service *s = i ? i->service : NULL;
 
-    return i ? i->service->row.name : first_part(what, &slot);
+    if (!s && version_find_failed(n->turn->state, what, &failed))
+        s = catalog_get(&n->control->context.catalog, &failed.service);
+    return s ? s->row.name : first_part(what, &slot);
 }
 
 static struct bytes node_of(const struct needs *n, struct bytes name_or_id)

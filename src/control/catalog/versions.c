@@ -11,6 +11,27 @@ void version_key(struct buf *out, const struct ulid *service, const struct ulid 
     buf_append(out, spec->b, sizeof(spec->b));
 }
 
+bool version_find_failed(const struct state *state, struct bytes id, struct failed_instance *ret)
+{
+    struct row row = {0};
+    struct version_row says;
+    struct arena mem = {0};
+    struct wire_error err;
+    bool found = false;
+
+    if (ulid_parse(&ret->id, id) != 0 || ulid_is_zero(&ret->id))
+        return false;
+    while (!found && state_walk(state, TABLE_ID_VERSION, &row))
+        found = version_row_decode(&says, row.value, &mem, &err) == 0 &&
+                ulid_equal(&says.instance, &ret->id);
+    if (found) {
+        ret->node = says.node;
+        memcpy(ret->service.b, row.key.data, sizeof(ret->service.b));
+    }
+    arena_deinit(&mem);
+    return found;
+}
+
 bool version_verdict(const struct state *state, const struct ulid *service, const struct ulid *spec,
                      struct version_row *ret, struct arena *mem)
 {

@@ -10,6 +10,13 @@
 /* What was decided about one; false: nothing yet. Texts in `mem`. */
 bool version_verdict(const struct state *state, const struct ulid *service, const struct ulid *spec,
                      struct version_row *ret, struct arena *mem);
+/* The instance for which a version was rolled back. Its log outlasts its row. */
+struct failed_instance {
+    struct ulid id, node, service;
+};
+
+/* By its id as text. False: no version names it. */
+bool version_find_failed(const struct state *state, struct bytes id, struct failed_instance *ret);
 /* The newest that is older than this one and not bad; false: there is none. */
 bool version_before(const struct state *state, const struct ulid *service, const struct ulid *spec,
                     struct ulid *ret);

@@ -77,7 +77,10 @@ static void go_back(struct context *c, struct turn *t, const struct service *s,
                                    BYTES_ARG(instance_says(i, &mem)->reason));
 
     decide(c, t, s,
-           (struct version_row){.bad = true, .why = bytes_str(why), .instance = *instance_id(i)});
+           (struct version_row){.bad = true,
+                                .why = bytes_str(why),
+                                .instance = *instance_id(i),
+                                .node = *instance_node(i)});
     arena_deinit(&mem);
 }
 

@@ -1,6 +1,7 @@
 #include "control/requests/reads.h"
 
 #include "control/catalog/service_status.h"
+#include "control/catalog/versions.h"
 #include "control/common/context.h"
 #include "control/requests/find_instance.h"
 #include "wire/text.h"
@@ -160,18 +161,21 @@ bool reads_is_here(struct reads *r, struct context *c, struct turn *t, const str
                    struct read_wait *w, struct bytes what, enum wire_kind kind)
 {
     const struct instance *i = find_instance(c, what);
+    struct failed_instance found;
     struct arena mem = {0};
 
-    if (!i) {
+    if (i)
+        found = (struct failed_instance){.id = *instance_id(i), .node = *instance_node(i)};
+    if (!i && (kind != WIRE_GET_LOGS || !version_find_failed(t->state, what, &found))) {
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "%s", find_instance_failure(c, what, &mem));
         arena_deinit(&mem);
-    } else if (ulid_equal(instance_node(i), &c->self)) {
-        w->instance = *instance_id(i);
+    } else if (ulid_equal(&found.node, &c->self)) {
+        w->instance = found.id;
         return true;
     } else if (w->forwarded) {
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "this instance is not on the host that was asked");
     } else {
-        w->node = *instance_node(i);
+        w->node = found.node;
         reads_hand_on(r, c, t, in, w, kind);
     }
     return false;
