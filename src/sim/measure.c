@@ -25,6 +25,16 @@ struct measure *measure_new(uint32_t hosts, const struct net *net, kith_time fro
     return m;
 }
 
+static void host_deinit(struct measured_host *h)
+{
+    mem_free(h->slots);
+    while (h->verdicts) {
+        struct verdict *v = h->verdicts;
+        h->verdicts = v->next;
+        mem_free(v);
+    }
+}
+
 void measure_free(struct measure *m)
 {
     while (m->deaths) {
@@ -45,14 +55,8 @@ void measure_free(struct measure *m)
         m->marks = k->next;
         mem_free(k);
     }
-    for (uint32_t i = 0; i < m->hosts_n; i++) {
-        mem_free(m->hosts[i].slots);
-        while (m->hosts[i].verdicts) {
-            struct verdict *v = m->hosts[i].verdicts;
-            m->hosts[i].verdicts = v->next;
-            mem_free(v);
-        }
-    }
+    for (uint32_t i = 0; i < m->hosts_n; i++)
+        host_deinit(&m->hosts[i]);
     mem_free(m->hosts);
     mem_free(m->held);
     mem_free(m->flaps);
@@ -64,6 +68,7 @@ void measure_host(struct measure *m, uint32_t host, const struct ulid *node)
     struct measured_host *h = &m->hosts[host];
     if (!ulid_is_zero(&h->node)) /* another one has its place */
         TREE_REMOVE(host_tree, &m->nodes, h);
+    host_deinit(h);
     *h = (struct measured_host){
         .node = *node, .index = host, .resumed_us = -1, .incarnation = 1, .restart_after_us = -1};
     TREE_INSERT(host_tree, &m->nodes, h);
