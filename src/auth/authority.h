@@ -8,8 +8,8 @@
  * higher right. Roles add up, but one whose rule says `deny` beats all others. The policies of a principal are read as
  * one role, as Consul reads them. What no rule allows is refused.
  *
- * A service of a stack is granted only by rules on `stack:`, on `service:*` and on `*`, so that a rule for `service:shop-*`
- * does not gain the stack shop-staging. A `deny` on its name always counts.
+ * A service of a stack is granted only by rules on `stack:`, on `service:*` and on `*`, so that a rule for
+ * `service:shop-*` does not gain the stack shop-staging. A `deny` on its name always counts.
  *
  * Before that question comes one of the protocol: which frames does this kind of connection send at all? Local (whoever
  * may open the daemon's ipc socket) and operators send all that people do; only local may name files of the host. A

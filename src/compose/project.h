@@ -53,7 +53,8 @@ struct compose_project {
 bool compose_load(struct compose_project *ret, struct compose_context *c,
                   const struct compose_options *options);
 
-/* Reads a file that the project names at `at`. With `as_text`, byte-order marks are resolved. False: it was reported. */
+/* Reads a file that the project names at `at`. With `as_text`, byte-order marks are resolved. False: it was
+ * reported. */
 bool compose_read(struct compose_context *c, const struct compose_files *files, const char *path,
                   bool as_text, struct compose_at at, struct bytes *ret);
 

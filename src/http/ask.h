@@ -1,8 +1,8 @@
 #ifndef KITH_HTTP_ASK_H
 #define KITH_HTTP_ASK_H
 /*
- * Asks the peer's thread, as its own socket's clients do (daemon/net/transport.h, TRANSPORT_INSIDE), and never waits: what
- * was asked is matched with what is answered by a number. One thread's.
+ * Asks the peer's thread, as its own socket's clients do (daemon/net/transport.h, TRANSPORT_INSIDE), and never waits:
+ * what was asked is matched with what is answered by a number. One thread's.
  *
  * A question of another program is one of the owner of the daemon's socket here: whoever asks in somebody's name has
  * to know first that he may.

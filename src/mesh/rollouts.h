@@ -2,9 +2,9 @@
 #define KITH_MESH_ROLLOUTS_H
 /*
  * How callers do with a new version of a service, while it takes the place of the one before: a check may pass where
- * every call fails. Of ROLLOUT_REQUESTS answers or more it fails when it has many more errors (canary_analysis.h). That is two
- * instances that are left out after STANDING_ERRORS each: one may be ill by itself, and of three the last one should
- * still be of the version before. What becomes of it then src/control/placement/trial.h says.
+ * every call fails. Of ROLLOUT_REQUESTS answers or more it fails when it has many more errors (canary_analysis.h). That
+ * is two instances that are left out after STANDING_ERRORS each: one may be ill by itself, and of three the last one
+ * should still be of the version before. What becomes of it then src/control/placement/trial.h says.
  *
  * Only what an instance answered itself counts: that one cannot be reached from here says nothing of its version.
  */

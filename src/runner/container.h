@@ -7,8 +7,8 @@
  * after the run; what is to stay is in volumes. Its files are mounted for kith-run and the container alone, so that
  * they go with their last process, whatever happens. Its first process is kith-init, a child of kith-run.
  *
- * A container in a stack keeps its writable layer between runs, as with Docker. That layer is in DATA/writable/INSTANCE/
- * until the version changes or the instance leaves the host.
+ * A container in a stack keeps its writable layer between runs, as with Docker. That layer is in
+ * DATA/writable/INSTANCE/ until the version changes or the instance leaves the host.
  */
 #include "base/arena.h"
 #include "runner/fetch.h"

@@ -6,8 +6,8 @@
  * An empty volume is filled with what the image has at its mount point, as with Docker. A named volume is never created
  * here: if its directory is missing, the container does not start.
  *
- * A container controls the files in its volumes. A subpath is therefore opened without leaving the volume and mounted by
- * its descriptor, on a tmpfs that only kith-run's mount namespace has.
+ * A container controls the files in its volumes. A subpath is therefore opened without leaving the volume and mounted
+ * by its descriptor, on a tmpfs that only kith-run's mount namespace has.
  */
 #include "runtime/container.h"
 

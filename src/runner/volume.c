@@ -55,8 +55,8 @@ static bool is_empty(const char *path)
     return empty;
 }
 
-/* In place, because another container may have mounted the empty directory. The file `filling` marks a copy that did not
- * finish: no container has started on that, and it is repeated. */
+/* In place, because another container may have mounted the empty directory. The file `filling` marks a copy that did
+ * not finish: no container has started on that, and it is repeated. */
 static int fill_locked(int dir, char *files, int from)
 {
     if (faccessat(dir, "filling", F_OK, 0) != 0 && !is_empty(files))

@@ -155,8 +155,8 @@ static int enter_scope(const char *above)
     return 1;
 }
 
-/* One write is all or nothing, and a missing controller is only to fail the limits that need it. EBUSY: a runner that has
- * just got the scope is still in its top group. */
+/* One write is all or nothing, and a missing controller is only to fail the limits that need it. EBUSY: a runner that
+ * has just got the scope is still in its top group. */
 static int delegate(const char *dir)
 {
     static const char *const controllers[] = {"+cpu", "+memory", "+pids"};

@@ -11,7 +11,8 @@
  *     layers.lock       has one byte locked for each layer that is being unpacked
  *     DIGEST/l/N        symbolic links to the image's layers, from 0 for the lowest. They keep the sweep away
  *     DIGEST/layout/    the image as an OCI layout, with hard links to blobs/
- *     DIGEST/root/      in place of those two: all files of an artifact, or of an image that an earlier release unpacked
+ *     DIGEST/root/      in place of those two: all files of an artifact, or of an image that an earlier release
+ *                       unpacked
  *     DIGEST/config     struct image_config; whoever runs the image has a shared lock on it
  *     new-KEY/          what is being fetched. It takes its name once it is complete and on disk
  *     old-N/            what is being removed

@@ -2,8 +2,8 @@
 #define KITH_SHELL_PORTMAP_H
 /*
  * Port mapping for containers on the host's network. Programs in images listen on fixed ports, such as 80. Where a
- * process of the container binds port 80, the kernel gives it 20001 instead. The same happens where it connects or sends
- * to port 80 of localhost, and the kernel reports port 80 back to it. Packets are not touched.
+ * process of the container binds port 80, the kernel gives it 20001 instead. The same happens where it connects or
+ * sends to port 80 of localhost, and the kernel reports port 80 back to it. Packets are not touched.
  *
  * BPF programs on the container's cgroup do this (BPF_PROG_TYPE_CGROUP_SOCK_ADDR). They need a mounted cgroup2, with or
  * without controllers, and disappear with the cgroup.

@@ -1,5 +1,6 @@
 /*
- * What src/metrics/forecast reaches on public series, for scripts/lib/bench_foresight.py: a line `NAME VALUE` for each figure.
+ * What src/metrics/forecast reaches on public series, for scripts/lib/bench_foresight.py: a line `NAME VALUE` for each
+ * figure.
  *
  *   bench-foresight hours FILE             M4's hourly series: error beside Naive2, as the competition had it (OWA)
  *   bench-foresight minutes FILE STEP_S    a value a line: error beside the value of the day before

@@ -12,7 +12,8 @@ struct stack_choice {
 struct stack_choice stacks_choose(const struct kith *k, struct arena *mem);
 /* Whether the chosen stack is this one, and not another project's with the same directory name. */
 bool stacks_is_chosen(struct stack_choice choice, const struct stack_info *stack);
-/* The stack that `name` (may be NULL) or else stacks_choose() names, in k->mem. NULL: *ret_status, and it was reported. */
+/* The stack that `name` (may be NULL) or else stacks_choose() names, in k->mem. NULL: *ret_status, and it was
+ * reported. */
 const struct stack_info *stacks_require(struct kith *k, const char *name, int *ret_status);
 
 /* Appends the table, or array, of a stack's services to k->out. */

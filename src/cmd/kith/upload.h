@@ -3,17 +3,17 @@
 /*
  * Sends local files to the cluster as blobs (control/storage/blobs.h).
  *
- * Files are packed twice and never stored: once for their digest, and again if the cluster lacks it. The peer checks the
- * digest, so files that change in between are an error. Each function returns a status of `kith`, and has reported a
- * failure.
+ * Files are packed twice and never stored: once for their digest, and again if the cluster lacks it. The peer checks
+ * the digest, so files that change in between are an error. Each function returns a status of `kith`, and has reported
+ * a failure.
  */
 #include "cmd/kith/kith.h"
 #include "spec/service_file.h"
 
 #define UPLOAD_CONTENT_MAX (UINT64_C(2) << 30) /* of what is shipped with a version */
 
-/* Sets `content` and `subpath` of a mount of kind content, or `seed` of one of kind volume, for the file or directory at
- * `path`. The texts live as long as *k. `owner` is the service that has the mount. Nothing is sent yet. */
+/* Sets `content` and `subpath` of a mount of kind content, or `seed` of one of kind volume, for the file or directory
+ * at `path`. The texts live as long as *k. `owner` is the service that has the mount. Nothing is sent yet. */
 int upload_mount(struct kith *k, struct mount_spec *mount, const char *path,
                  const struct service_spec *owner);
 /* The same for every mount in a file whose local path beside_resolve() has made absolute. New lists are in mem. */
@@ -26,7 +26,7 @@ int upload_import(struct kith *k, const char *source, struct bytes stack, struct
  * warns of them. The mounts must still be valid. */
 void upload_keep_seeds(struct kith *k);
 
-/* Does that too. Sends what the cluster lacks, and waits until shipped files have their copies. The seed of an existing volume is left out. */
+/* Calls upload_keep_seeds(), sends what the cluster lacks, and waits until shipped files have their copies. */
 int upload_finish(struct kith *k);
 void upload_forget(struct kith *k);
 

@@ -58,7 +58,8 @@ static int show(struct kith *k, struct bytes name)
                         VIEW_LIST);
 }
 
-/* Until the volume is ready or has a note. A copy takes as long as it takes, so only --timeout ends the wait otherwise. */
+/* Until the volume is ready or has a note. A copy takes as long as it takes, so only --timeout ends the wait
+ * otherwise. */
 static int await_ready(struct kith *k, struct bytes name, struct buf *ret_note)
 {
     kith_time until_us = ask_now() + ask_timeout_ms(k, INT_MAX) * KITH_MS;

@@ -2,9 +2,9 @@
 #define KITH_CONTROL_DOOR_H
 /*
  * Every request of a client passes here before any part sees it, whether it came by the daemon's socket, by CURVE or
- * by HTTP: who is it (a key, the socket's owner, or the token of a `bearing`), what does it need (required_permissions.h),
- * may it (auth/authority.h), and is it within the limits of its roles (quotas.h)? What a peer hands on to another one
- * is not asked about again: members trust each other.
+ * by HTTP: who is it (a key, the socket's owner, or the token of a `bearing`), what does it need
+ * (required_permissions.h), may it (auth/authority.h), and is it within the limits of its roles (quotas.h)? What a peer
+ * hands on to another one is not asked about again: members trust each other.
  *
  * To the parts behind the door the holder of a token is an operator of the token's name.
  *

@@ -109,8 +109,8 @@ static bool reaches_host(const struct service_spec *spec, const struct spec_valu
     return true;
 }
 
-/* A caller that may run its owner may use a volume. A stack creates only those that carry its prefix, so that it cannot take the
- * name of another stack's volume beforehand. */
+/* A caller that may run its owner may use a volume. A stack creates only those that carry its prefix, so that it cannot
+ * take the name of another stack's volume beforehand. */
 static void volume_needs(struct needs *n, struct bytes name, struct bytes own_stack)
 {
     const struct volume *v = volumes_find(&n->control->context.catalog.volumes, name);

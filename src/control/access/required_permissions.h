@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_REQUEST_NEEDS_H
 #define KITH_CONTROL_REQUEST_NEEDS_H
 /*
- * Which rights on which objects a request needs. A new kind of request gets a line in the table of required_permissions.c;
- * until it has one it needs everything, so that only admins can send it.
+ * Which rights on which objects a request needs. A new kind of request gets a line in the table of
+ * required_permissions.c; until it has one it needs everything, so that only admins can send it.
  *
  * A list needs nothing where its answer is sifted (auth/response_filter.h).
  */

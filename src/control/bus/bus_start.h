@@ -6,8 +6,8 @@
  * with one. A service of this name that is there already is let be, whoever wrote it, but for the ways in that hosts
  * ask for: these are opened and closed as long as nobody has changed what the servers are told.
  *
- * The service BUS_BRIDGE is applied once streams or queues are to cross a bridge (federation/parcels.h); it removes itself
- * when none are any more.
+ * The service BUS_BRIDGE is applied once streams or queues are to cross a bridge (federation/parcels.h); it removes
+ * itself when none are any more.
  */
 #include "state/turn.h"
 

@@ -5,8 +5,8 @@
  * it, and more than half of the members decide what the row says (kv/claiming.h). So two coordinators, or the two
  * sides of a cut, never start one run twice.
  *
- * A grant is for one attempt. When a host takes a run up, it draws a random series of attempts, and after each refusal it
- * continues with the next. So an old refusal cannot pass for a new one, and a host that has lost its record of a run
+ * A grant is for one attempt. When a host takes a run up, it draws a random series of attempts, and after each refusal
+ * it continues with the next. So an old refusal cannot pass for a new one, and a host that has lost its record of a run
  * recognizes the grant as not its own.
  *
  * A row has the last CLAIMS_MAX runs. What is for a time before those, or as old as one that fell out, is granted to

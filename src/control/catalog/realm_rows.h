@@ -2,8 +2,8 @@
 #define KITH_CONTROL_REALM_ROWS_H
 /*
  * Rows of table realm: which services and keys this cluster shares with another one, of which one is active
- * (control/federation/standby/realms.h). While it is not this one its services are stopped whatever their rows say, and nobody
- * writes its keys.
+ * (control/federation/standby/realms.h). While it is not this one its services are stopped whatever their rows say, and
+ * nobody writes its keys.
  */
 #include "state/state.h"
 #include "wire/gen/bridge.h"

@@ -3,11 +3,13 @@
 /*
  * The named volumes of the cluster, and which services mount them.
  *
- * A volume is one directory on one host, its home. Everything that mounts it runs there. Volumes that one service mounts
- * are tied: they have the same home and move together, and so do those tied to them in turn. Such a set is a group.
+ * A volume is one directory on one host, its home. Everything that mounts it runs there. Volumes that one service
+ * mounts are tied: they have the same home and move together, and so do those tied to them in turn. Such a set is a
+ * group.
  *
- * All volumes are in one row of table decision, which a majority of the voters replaces as a whole (storage/volume_draft.h). So
- * a group changes atomically, and no two hosts are ever granted the same volume. Using a volume needs no majority.
+ * All volumes are in one row of table decision, which a majority of the voters replaces as a whole
+ * (storage/volume_draft.h). So a group changes atomically, and no two hosts are ever granted the same volume. Using a
+ * volume needs no majority.
  */
 #include "state/state.h"
 #include "wire/gen/service.h"
@@ -73,7 +75,8 @@ struct volume_group {
 /* The group of the volume with this name. In mem, and borrowed as from service_spec(). It visits every service. */
 struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem);
 
-/* An existing volume that decides where this specification runs: one of its own, else one of their group. NULL: none. */
+/* An existing volume that decides where this specification runs: one of its own, else one of their group. NULL:
+ * none. */
 const struct volume *volumes_anchor(const struct catalog *c, const struct service_spec *spec);
 
 #endif

@@ -408,8 +408,8 @@ static uint32_t slot_below(struct bytes text, uint32_t count)
     return text.len && number < count ? (uint32_t)number : UINT32_MAX;
 }
 
-/* After `kith down` the data of a service's slots are still on their hosts. Each slot begins with a placement that names
- * them, so that it waits for that host instead of starting empty on another (placement/hold.h). */
+/* After `kith down` the data of a service's slots are still on their hosts. Each slot begins with a placement that
+ * names them, so that it waits for that host instead of starting empty on another (placement/hold.h). */
 static void return_to_data(struct draft *r, const struct ulid *id, const struct service_spec *spec)
 {
     struct placement_row *slots = arena_array(&r->mem, spec->count, sizeof(*slots));
@@ -517,7 +517,8 @@ static bool has_volumes(const struct catalog *c, struct bytes stack)
     return false;
 }
 
-/* The stack's row stays while services are stopping or data remain. `kith down` asks again when the services are gone. */
+/* The stack's row stays while services are stopping or data remain. `kith down` asks again when the services are
+ * gone. */
 static void take_down(struct draft *r, const struct stack_row *stack, bool volumes)
 {
     struct context *c = &r->control->context;

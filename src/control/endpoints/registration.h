@@ -6,9 +6,10 @@
  * the service's instances, if there are any: the service need not be one of Kith's.
  *
  * The peer that took a registration answers for it: while that peer is neither alive nor restarting those of its
- * registrations are shown that answer themselves (orphaned_registrations.h), and all are there again with it. With a TTL the registrant
- * has to say the same again in time; else its peer deletes the row, as `deregister_endpoint` does. Saying the same
- * again writes nothing, so it costs the cluster nothing. After a start of the peer every TTL begins again.
+ * registrations are shown that answer themselves (orphaned_registrations.h), and all are there again with it. With a
+ * TTL the registrant has to say the same again in time; else its peer deletes the row, as `deregister_endpoint` does.
+ * Saying the same again writes nothing, so it costs the cluster nothing. After a start of the peer every TTL begins
+ * again.
  *
  * A registrant can say how its endpoint does (`report_endpoint`, which also renews): a critical one is shown to those
  * who ask for all, and lookups do not find it. One that is registered with `keep` becomes critical instead of ending

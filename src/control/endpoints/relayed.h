@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_RELAYED_H
 #define KITH_CONTROL_RELAYED_H
 /*
- * What the mesh of this host has to do with other clusters (control/federation/relays.h says so): which of them are called
- * from here as ${mesh.SERVICE@CLUSTER}, and by which gateways of this cluster; and which services of this cluster are
- * called through this host from others.
+ * What the mesh of this host has to do with other clusters (control/federation/relays.h says so): which of them are
+ * called from here as ${mesh.SERVICE@CLUSTER}, and by which gateways of this cluster; and which services of this
+ * cluster are called through this host from others.
  */
 #include "base/arena.h"
 #include "wire/effect.h"

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_ASKING_H
 #define KITH_CONTROL_ASKING_H
 /*
- * Who asks for what only the other side of a bridge can tell (remote_kv.h, probing.h): a client of this peer, or one of a
- * peer that handed the question on, since only a member that is connected with the other side can ask it.
+ * Who asks for what only the other side of a bridge can tell (remote_kv.h, probing.h): a client of this peer, or one of
+ * a peer that handed the question on, since only a member that is connected with the other side can ask it.
  */
 #include "control/federation/bridge_links.h"
 #include "state/turn.h"

@@ -11,8 +11,8 @@
 
 struct context;
 
-/* Returns the number that EVENT_DATA_MOVED answers with. Without a specification nothing is checked, and the answer only
- * says that all rows known now are on disk. */
+/* Returns the number that EVENT_DATA_MOVED answers with. Without a specification nothing is checked, and the answer
+ * only says that all rows known now are on disk. */
 uint64_t preflight_ask(struct context *c, struct turn *t, const struct service_spec *spec);
 
 /* Whether the running instance may be stopped for this version. If not, it says why, and `at_us` is lowered. */

@@ -10,8 +10,8 @@
  *     confirmed first          and the release is later than the renewal. If another host let the session expire, the
  *                              voter also blocks the release until one TTL after its confirmation.
  *
- * Half of a voter set need not overlap a majority of the set before it. So a session that is older than the set, or than
- * this daemon, needs a majority for its first renewal. So does one that was taken over, and a voter that knows its
+ * Half of a voter set need not overlap a majority of the set before it. So a session that is older than the set, or
+ * than this daemon, needs a majority for its first renewal. So does one that was taken over, and a voter that knows its
  * previous host to have ended it does not confirm.
  *
  * Confirmations are not stored. After a restart, and when the voter set changes, a voter behaves as if it had just

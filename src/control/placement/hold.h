@@ -32,7 +32,8 @@ bool hold_counts(const struct service_spec *spec);
 /* Whether its instances cannot simply start on another host: they have such data, or mount a named volume. */
 bool hold_ties(const struct service_spec *spec);
 
-/* A writable path of the host in which it keeps state; NULL: none. Kith cannot take that along, so a drain leaves it. */
+/* A writable path of the host in which it keeps state; NULL: none. Kith cannot take that along, so a drain leaves
+ * it. */
 const struct mount_spec *hold_host_path(const struct service_spec *spec);
 
 /* What the slot of this placement has (NULL: nothing). */

@@ -1,11 +1,11 @@
 #ifndef KITH_CONTROL_BLOBS_H
 #define KITH_CONTROL_BLOBS_H
 /*
- * Blobs are archives that clients upload, named by their SHA-256: the files that are shipped with a version, and what a new
- * volume starts with. Table stored says which hosts have each. A host fetches one from another when it needs it.
+ * Blobs are archives that clients upload, named by their SHA-256: the files that are shipped with a version, and what a
+ * new volume starts with. Table stored says which hosts have each. A host fetches one from another when it needs it.
  *
- * Shipped files have BLOBS_COPIES copies on live hosts, so that a service can fail over with them. A transient blob only
- * seeds a volume and has one. A host deletes its copy once nothing has referred to it for some time.
+ * Shipped files have BLOBS_COPIES copies on live hosts, so that a service can fail over with them. A transient blob
+ * only seeds a volume and has one. A host deletes its copy once nothing has referred to it for some time.
  */
 #include "control/storage/waiter.h"
 #include "wire/gen/service.h"

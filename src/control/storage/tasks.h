@@ -3,9 +3,9 @@
 /*
  * What this host has asked its shell to do for volumes, and what came of it.
  *
- * In every step the code that works on a volume asks for the tasks that the volume's state calls for. A task that nobody
- * asked for is forgotten, and its answer is ignored. So all progress follows from the table of volumes, and a daemon that
- * restarts repeats what it had not finished.
+ * In every step the code that works on a volume asks for the tasks that the volume's state calls for. A task that
+ * nobody asked for is forgotten, and its answer is ignored. So all progress follows from the table of volumes, and a
+ * daemon that restarts repeats what it had not finished.
  */
 #include "base/buf.h"
 #include "state/turn.h"

@@ -30,7 +30,8 @@ struct volume_proposals { /* a zeroed one is valid */
     kith_time retry_us;
 };
 
-/* The copy of one of base->items, to be changed. One that is being removed and has no leftovers is left out of the proposal. */
+/* The copy of one of base->items, to be changed. One that is being removed and has no leftovers is left out of the
+ * proposal. */
 struct volume *volume_draft_edit(struct volume_draft *d, const struct volume *v);
 /* False: the table is full. A volume whose name is taken in the draft is ignored. Its texts are borrowed. */
 bool volume_draft_add(struct volume_draft *d, const struct volume *v);

@@ -3,8 +3,8 @@
 /*
  * The life of a volume apart from its moves: it is claimed, created, measured and deleted.
  *
- * The first host on which an instance needs a volume that does not exist claims all volumes of its group. It claims them
- * for another host if it could not run every service of the group itself.
+ * The first host on which an instance needs a volume that does not exist claims all volumes of its group. It claims
+ * them for another host if it could not run every service of the group itself.
  */
 #include "control/storage/volume_work.h"
 

@@ -10,8 +10,9 @@
  *   starting -> ready      by the new home: what was healthy before is so again. The previous home deletes its copy
  *   starting -> stopping   by the new home: something does not come up, so the group moves back, once
  *
- * Before `starting` either host cancels the move if a step fails or the other host is lost, and the services go on where
- * they were. A cancellation and the change of home are proposed for the same number, so only one of them takes effect.
+ * Before `starting` either host cancels the move if a step fails or the other host is lost, and the services go on
+ * where they were. A cancellation and the change of home are proposed for the same number, so only one of them takes
+ * effect.
  */
 #include "control/storage/volume_work.h"
 
@@ -19,8 +20,8 @@
 #define VOLUME_DRAIN_LOOK    (5 * KITH_SEC)
 #define VOLUME_DRAIN_RETRY   (30 * KITH_SEC) /* after a move has failed */
 
-/* Drafts the move `id` of a volume that is ready, with those of its group that have the same home. `to` zero: to the best
- * host. False: *why says why not. */
+/* Drafts the move `id` of a volume that is ready, with those of its group that have the same home. `to` zero: to the
+ * best host. False: *why says why not. */
 bool volume_move_begin(struct volume_work *w, const struct volume *v, const struct ulid *to,
                        const struct ulid *id, struct buf *why);
 /* Drafts the end of a move that has not reached `starting`. */

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_VOLUME_REQUESTS_H
 #define KITH_CONTROL_VOLUME_REQUESTS_H
 /*
- * Message change_volume. A request is checked against each new table of volumes until the table shows its effect, or the
- * time is over. Its id becomes that of the volume or of the move, so a request that is sent twice has one effect.
+ * Message change_volume. A request is checked against each new table of volumes until the table shows its effect, or
+ * the time is over. Its id becomes that of the volume or of the move, so a request that is sent twice has one effect.
  */
 #include "control/storage/volume_work.h"
 

@@ -36,7 +36,8 @@ void volume_work_note(struct volume_work *w, const struct volume *v, const char 
 /* A service of the group that this host cannot take; NULL: it takes all. */
 const struct service *volume_work_misfit(struct volume_work *w, const struct volume_group *group,
                                          const struct ulid *node);
-/* A live host other than `except`, which may be zero, that is not drained and takes the whole group. False: there is none. */
+/* A live host other than `except`, which may be zero, that is not drained and takes the whole group. False: there is
+ * none. */
 bool volume_work_choose(struct volume_work *w, const struct volume_group *group,
                         const struct ulid *except, struct ulid *ret);
 

@@ -10,7 +10,8 @@
  *
  * and takes steps of healing (mender.h).
  *
- * Takes jobs (actor_message.h): EFFECT_NOTIFY, EFFECT_MEND. Sends reports: EVENT_NOTIFIED or EVENT_MENDED, one for each.
+ * Takes jobs (actor_message.h): EFFECT_NOTIFY, EFFECT_MEND. Sends reports: EVENT_NOTIFIED or EVENT_MENDED, one for
+ * each.
  */
 #include "base/time.h"
 #include "daemon/alerts/mender.h"

@@ -1,8 +1,8 @@
 #ifndef KITH_SHELL_NEEDS_H
 #define KITH_SHELL_NEEDS_H
 /*
- * What instances need, by what they used (metrics/forecast/capacity.h): of a series instance/SERVICE/SLOT/cpu by the last 7
- * days, and likewise of .../memory.
+ * What instances need, by what they used (metrics/forecast/capacity.h): of a series instance/SERVICE/SLOT/cpu by the
+ * last 7 days, and likewise of .../memory.
  *
  * Of services that may be given more or less by themselves (`scale: {cpu: ..., memory: ...}`) it is looked at once an
  * hour, and told as instance/SERVICE/SLOT/needs_cpu and needs_memory.

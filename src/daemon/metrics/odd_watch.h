@@ -1,7 +1,8 @@
 #ifndef KITH_SHELL_ODD_WATCH_H
 #define KITH_SHELL_ODD_WATCH_H
 /*
- * Series of the history that alert rules want to be told of when they are odd (metrics/forecast/oddity.h), some 4 KiB each.
+ * Series of the history that alert rules want to be told of when they are odd (metrics/forecast/oddity.h), some 4 KiB
+ * each.
  *
  * What is known of a series is made out of its last four weeks when it is first asked for, also after a restart; some
  * ODD_WATCH_NEW at a time, since that takes some 5 ms each. An alarm lasts for ODD_WATCH_LASTS.

@@ -4,9 +4,9 @@
  * The history of this host: an actor that adds to it what is measured, every RECORDER_STEP_S by the wall clock, and
  * reads it for who asks.
  *
- * Takes jobs (actor_message.h): EFFECT_FIGURES, EFFECT_READ_HISTORY. Sends reports: EVENT_MEASURE when a step is over, which the
- * first of these answers, and EVENT_HISTORY_READ. What was measured here goes along with the next EVENT_MEASURE, for
- * alerts.
+ * Takes jobs (actor_message.h): EFFECT_FIGURES, EFFECT_READ_HISTORY. Sends reports: EVENT_MEASURE when a step is over,
+ * which the first of these answers, and EVENT_HISTORY_READ. What was measured here goes along with the next
+ * EVENT_MEASURE, for alerts.
  */
 #include "base/ulid.h"
 #include "daemon/metrics/history_file.h"

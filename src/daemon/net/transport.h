@@ -66,8 +66,8 @@ void transport_subscribe(struct transport *t, const struct effect_subscribe *s, 
 /* A key that is no longer admitted soon loses its subscription too: the PUB is bound again. */
 void transport_admit(struct transport *t, const struct effect_admit *a, kith_time now_us);
 
-/* The frames of this route are those of a byte stream from now on, and go past (daemon/transfer/bypass.h). False: too many
- * do. */
+/* The frames of this route are those of a byte stream from now on, and go past (daemon/transfer/bypass.h). False: too
+ * many do. */
 bool transport_let_past(struct transport *t, const struct effect_stream *e);
 
 /* What the thread waits for, between two turns: all of the transport's, and what the caller adds of its own and removes

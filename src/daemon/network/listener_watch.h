@@ -1,8 +1,8 @@
 #ifndef KITH_DAEMON_LISTENER_WATCH_H
 #define KITH_DAEMON_LISTENER_WATCH_H
 /*
- * The ports on which programs of this host listen, so that `kith apply` can refuse to publish them and name the program.
- * A poll is four short socket dumps. /proc is searched for program names only when the ports have changed.
+ * The ports on which programs of this host listen, so that `kith apply` can refuse to publish them and name the
+ * program. A poll is four short socket dumps. /proc is searched for program names only when the ports have changed.
  */
 #include "base/arena.h"
 #include "base/time.h"
@@ -23,8 +23,8 @@ struct listener_watch {
     struct arena mem;
 };
 
-/* Ports from skip_low to skip_high are left out: Kith gives them to its own instances. False: there is nothing to watch,
- * because kithd does not run as root, or is one of several on this machine's loopback addresses. */
+/* Ports from skip_low to skip_high are left out: Kith gives them to its own instances. False: there is nothing to
+ * watch, because kithd does not run as root, or is one of several on this machine's loopback addresses. */
 bool listener_watch_init(struct listener_watch *w, const char *bind, uint16_t skip_low,
                          uint16_t skip_high);
 void listener_watch_deinit(struct listener_watch *w); /* fine with a zeroed one */

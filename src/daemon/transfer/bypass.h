@@ -4,9 +4,9 @@
  * Frames of byte streams, past the machine: the peer's thread, whose ROUTER they come in by and go out by, hands them
  * to the streams' thread and takes them from there, by pointer and unread.
  *
- * Between the two is a pair of inproc sockets. A message is a route (daemon/net/routes.h) and a frame; an empty frame says
- * that the route is over: to the streams' thread, that its connection takes nothing more; from it, that the stream has
- * ended. Neither waits: a stream has no more on its way than there is room for (flow.h).
+ * Between the two is a pair of inproc sockets. A message is a route (daemon/net/routes.h) and a frame; an empty frame
+ * says that the route is over: to the streams' thread, that its connection takes nothing more; from it, that the stream
+ * has ended. Neither waits: a stream has no more on its way than there is room for (flow.h).
  *
  * A route is let past by EFFECT_STREAM alone, and only what comes by the same key.
  */

@@ -3,8 +3,8 @@
 /*
  * EFFECT_BLOB: writes the blobs that clients upload (runtime/storage_layout.h).
  *
- * The parts go into a file without a name, so an upload that breaks off leaves nothing, even after a crash. The file gets
- * its name when it is complete, has the stated digest and is on disk. The reserve of move.h is kept free.
+ * The parts go into a file without a name, so an upload that breaks off leaves nothing, even after a crash. The file
+ * gets its name when it is complete, has the stated digest and is on disk. The reserve of move.h is kept free.
  */
 #include "base/buf.h"
 #include "wire/effect.h"

@@ -1,8 +1,8 @@
 #ifndef KITH_TEST_CONTROL_VOLUME_DISKS_H
 #define KITH_TEST_CONTROL_VOLUME_DISKS_H
 /*
- * The named volumes on the disks of a world's hosts. A process writes to its volumes for as long as it runs. The log gets
- * a line "WRONG ..." when one starts on a missing or outdated copy, or beside a writer on another host.
+ * The named volumes on the disks of a world's hosts. A process writes to its volumes for as long as it runs. The log
+ * gets a line "WRONG ..." when one starts on a missing or outdated copy, or beside a writer on another host.
  */
 #include "wire/effect.h"
 

@@ -531,7 +531,8 @@ static void test_a_run_is_started_when_claim_and_placement_cross(void **state)
     }
 }
 
-/* The host drops its record of a run that its shutdown cut short. A stale coordinator then places the run there again. */
+/* The host drops its record of a run that its shutdown cut short. A stale coordinator then places the run there
+ * again. */
 static void test_a_run_is_not_repeated_by_a_host_that_lost_its_record(void **state)
 {
     (void)state;
