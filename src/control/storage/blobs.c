@@ -54,7 +54,7 @@ void blobs_deinit(struct blobs *b)
 static bool is_live_copy(const struct context *c, const struct turn *t, const struct ulid *node,
                          struct bytes digest, struct stored_row *ret)
 {
-    return node_lives(&c->catalog, node) && stored_read(t, node, digest, ret);
+    return node_lives(&c->catalog, node) && stored_rows_read(t, node, digest, ret);
 }
 
 #define MEMBERS_FOREACH(m, c)                                                                      \
@@ -85,11 +85,11 @@ static void fetch(struct blobs *b, struct context *c, struct turn *t, struct byt
         }
     }
     if (holders)
-        x->number = stored_transfer(c, t, BLOBS_SERVICE,
-                                    (struct effect_move_data){.pass = DATA_PASS_LAST,
-                                                              .slot = digest,
-                                                              .from = from,
-                                                              .data = blob_lineage(digest)});
+        x->number = stored_rows_transfer(c, t, BLOBS_SERVICE,
+                                         (struct effect_move_data){.pass = DATA_PASS_LAST,
+                                                                   .slot = digest,
+                                                                   .from = from,
+                                                                   .data = blob_lineage(digest)});
 }
 
 bool blobs_want(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
@@ -97,7 +97,7 @@ bool blobs_want(struct blobs *b, struct context *c, struct turn *t, struct bytes
 {
     struct stored_row row;
 
-    if (stored_read(t, &c->self, digest, &row))
+    if (stored_rows_read(t, &c->self, digest, &row))
         return true;
     if (blob_digest_ok(digest))
         fetch(b, c, t, digest, transient);
@@ -211,9 +211,9 @@ static void record(struct context *c, struct turn *t, struct blob_transfer *x)
 {
     struct stored_row had;
 
-    if (stored_read(t, &c->self, digest_of(x), &had) && !had.transient)
+    if (stored_rows_read(t, &c->self, digest_of(x), &had) && !had.transient)
         x->row.transient = false;
-    stored_write(c, t, digest_of(x), &x->row);
+    stored_rows_write(c, t, digest_of(x), &x->row);
 }
 
 bool blobs_answered(struct blobs *b, struct context *c, struct turn *t,
@@ -263,7 +263,7 @@ static bool is_next_holder(const struct context *c, const struct turn *t, struct
     struct stored_row row;
 
     MEMBERS_FOREACH (m, c) {
-        if (node_lives(&c->catalog, &m->id) && !stored_read(t, &m->id, digest, &row) &&
+        if (node_lives(&c->catalog, &m->id) && !stored_rows_read(t, &m->id, digest, &row) &&
             rank_score(&seed, &m->id, /* weight= */ 1) > own)
             return false;
     }
@@ -278,7 +278,7 @@ static void replicate(struct blobs *b, struct context *c, struct turn *t)
     while (state_walk(t->state, TABLE_ID_STORED, &row)) {
         struct bytes digest = blob_of(&row);
 
-        if (!blob_digest_ok(digest) || stored_read(t, &c->self, digest, &own))
+        if (!blob_digest_ok(digest) || stored_rows_read(t, &c->self, digest, &own))
             continue;
         struct blob_copies is = blobs_copies(c, t, digest);
 
@@ -335,7 +335,7 @@ static void sweep_one(struct context *c, struct turn *t, struct bytes digest,
     int64_t now_ms = t->wall_us / KITH_MS;
     struct stored_row row;
 
-    if (!stored_read(t, &c->self, digest, &row))
+    if (!stored_rows_read(t, &c->self, digest, &row))
         return;
     if (references->len && bsearch(digest.data, references->data, references->len / BLOB_DIGEST_LEN,
                                    BLOB_DIGEST_LEN, compare_digests))
@@ -345,12 +345,12 @@ static void sweep_one(struct context *c, struct turn *t, struct bytes digest,
     bool expired = row.unused_ms && (now_ms - row.unused_ms) * KITH_MS >=
                                         (row.transient ? BLOBS_KEEP_TRANSIENT : BLOBS_KEEP);
 
-    stored_write(c, t, digest, expired ? NULL : &row);
+    stored_rows_write(c, t, digest, expired ? NULL : &row);
     if (expired)
-        (void)stored_transfer(c, t, BLOBS_SERVICE,
-                              (struct effect_move_data){.pass = DATA_PASS_REMOVE,
-                                                        .slot = digest,
-                                                        .data = blob_lineage(digest)});
+        (void)stored_rows_transfer(c, t, BLOBS_SERVICE,
+                                   (struct effect_move_data){.pass = DATA_PASS_REMOVE,
+                                                             .slot = digest,
+                                                             .data = blob_lineage(digest)});
 }
 
 static void sweep(struct context *c, struct turn *t)

@@ -2,8 +2,8 @@
 
 #include "control/host/mounting.h"
 
-bool stored_read(const struct turn *t, const struct ulid *node, struct bytes what,
-                 struct stored_row *ret)
+bool stored_rows_read(const struct turn *t, const struct ulid *node, struct bytes what,
+                      struct stored_row *ret)
 {
     struct arena mem = {0};
     struct wire_error err;
@@ -15,8 +15,8 @@ bool stored_read(const struct turn *t, const struct ulid *node, struct bytes wha
     return found;
 }
 
-void stored_write(struct context *c, struct turn *t, struct bytes what,
-                  const struct stored_row *row)
+void stored_rows_write(struct context *c, struct turn *t, struct bytes what,
+                       const struct stored_row *row)
 {
     struct arena mem = {0};
     struct buf value = {0};
@@ -32,8 +32,8 @@ void stored_write(struct context *c, struct turn *t, struct bytes what,
     arena_deinit(&mem);
 }
 
-uint64_t stored_transfer(struct context *c, struct turn *t, const char *service,
-                         struct effect_move_data pass)
+uint64_t stored_rows_transfer(struct context *c, struct turn *t, const char *service,
+                              struct effect_move_data pass)
 {
     const struct member *from = members_get(c->catalog.members, &pass.from);
 

@@ -4,15 +4,15 @@
 #include "control/common/context.h"
 
 /* False: the host does not have it. */
-bool stored_read(const struct turn *t, const struct ulid *node, struct bytes what,
-                 struct stored_row *ret);
+bool stored_rows_read(const struct turn *t, const struct ulid *node, struct bytes what,
+                      struct stored_row *ret);
 /* This host's row. NULL deletes it. */
-void stored_write(struct context *c, struct turn *t, struct bytes what,
-                  const struct stored_row *row);
+void stored_rows_write(struct context *c, struct turn *t, struct bytes what,
+                       const struct stored_row *row);
 
 /* Asks the shell for a pass over a directory of `service`, once all rows known now are on disk: after a crash this host
  * never returns to a state from before its own actions. Returns the number that the answer has. */
-uint64_t stored_transfer(struct context *c, struct turn *t, const char *service,
-                         struct effect_move_data pass);
+uint64_t stored_rows_transfer(struct context *c, struct turn *t, const char *service,
+                              struct effect_move_data pass);
 
 #endif

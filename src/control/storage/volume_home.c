@@ -140,7 +140,7 @@ void volume_home_sized(struct tasks *tasks, struct context *c, struct turn *t,
     if (v && v->state == VOLUME_STATE_READY && ulid_equal(&v->home, &c->self)) {
         task_end(tasks_get(tasks, t, TASK_MEASURE, &v->id, &no_move), t, e->bytes,
                  (struct bytes){0});
-        stored_write(c, t, ulid_bytes(&v->id), &(struct stored_row){.bytes = e->bytes});
+        stored_rows_write(c, t, ulid_bytes(&v->id), &(struct stored_row){.bytes = e->bytes});
     }
 }
 
@@ -153,7 +153,7 @@ static void delete_copy(struct volume_work *w, const struct volume *v)
     struct task *task = tasks_get(w->tasks, w->turn, TASK_REMOVE, &v->id, &v->move);
 
     if (task->state == TASK_NEW) {
-        stored_write(w->context, w->turn, ulid_bytes(&v->id), /* row= */ NULL);
+        stored_rows_write(w->context, w->turn, ulid_bytes(&v->id), /* row= */ NULL);
         volume_work_transfer(w, task, v, DATA_PASS_GIVE_UP);
         volume_work_transfer(w, task, v, DATA_PASS_REMOVE);
     } else if (task->state != TASK_RUNNING) {

@@ -30,7 +30,7 @@ static struct volume_info describe(const struct context *c, const struct turn *t
         .seed = v->seed,
         .host_state = home ? home->state : MEMBER_STATE_UNKNOWN,
         .target = ulid_is_zero(&v->target) ? bytes_str("") : node_name(&c->catalog, &v->target),
-        .bytes = stored_read(t, &v->home, ulid_bytes(&v->id), &size) ? size.bytes : 0,
+        .bytes = stored_rows_read(t, &v->home, ulid_bytes(&v->id), &size) ? size.bytes : 0,
         .note = v->note,
         .owner = v->service};
 }

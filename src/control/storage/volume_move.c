@@ -259,7 +259,7 @@ static bool has_arrived(struct volume_work *w, const struct volume *first, const
 {
     struct stored_row row;
 
-    if (stored_read(w->turn, &w->context->self, ulid_bytes(&v->id), &row) &&
+    if (stored_rows_read(w->turn, &w->context->self, ulid_bytes(&v->id), &row) &&
         ulid_equal(&row.move, &v->move))
         return true;
     struct task *task = tasks_get(w->tasks, w->turn, TASK_COPY_LAST, &v->id, &v->move);
@@ -268,10 +268,10 @@ static bool has_arrived(struct volume_work *w, const struct volume *first, const
         volume_work_transfer(w, task, v, DATA_PASS_LAST);
     if (!has_succeeded(w, first, task, v->name))
         return false;
-    if (!stored_read(w->turn, &v->home, ulid_bytes(&v->id), &row))
+    if (!stored_rows_read(w->turn, &v->home, ulid_bytes(&v->id), &row))
         row.bytes = 0;
-    stored_write(w->context, w->turn, ulid_bytes(&v->id),
-                 &(struct stored_row){.bytes = row.bytes, .move = v->move});
+    stored_rows_write(w->context, w->turn, ulid_bytes(&v->id),
+                      &(struct stored_row){.bytes = row.bytes, .move = v->move});
     return true;
 }
 

@@ -19,13 +19,14 @@ bool volume_work_is_due(struct volume_work *w, kith_time at_us)
 void volume_work_transfer(struct volume_work *w, struct task *task, const struct volume *v,
                           enum data_pass pass)
 {
-    task_run(task, stored_transfer(w->context, w->turn, VOLUMES_SERVICE,
-                                   (struct effect_move_data){.pass = pass,
-                                                             .slot = bytes_str(ulid_text(&v->id).s),
-                                                             .from = v->home,
-                                                             .data = v->id,
-                                                             .seed = v->seed,
-                                                             .keep_times = v->imported}));
+    task_run(task,
+             stored_rows_transfer(w->context, w->turn, VOLUMES_SERVICE,
+                                  (struct effect_move_data){.pass = pass,
+                                                            .slot = bytes_str(ulid_text(&v->id).s),
+                                                            .from = v->home,
+                                                            .data = v->id,
+                                                            .seed = v->seed,
+                                                            .keep_times = v->imported}));
 }
 
 void volume_work_note(struct volume_work *w, const struct volume *v, const char *format, ...)
