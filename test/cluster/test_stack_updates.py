@@ -23,9 +23,8 @@ def deploy_wrong_command(cluster, keys, command):
     project.set(COMMAND=command)
     said = project.kith("deploy", status=1)
     has(said, "rolled back", "| the-cause")
-    wait("the failed instance to go", lambda: len(cluster.peers[0].ask("instances", "shop-server", "--all")) == 1, 60)
-    has(cluster.peers[0].kith("logs", re.search(r"kith logs (\w+)", said)[1]), "the-cause")
     wait("the old version", lambda: cluster.get(cluster.outside, cluster.address(1), 8080, "/ok", seconds=1) == "ok", 60)
+    has(cluster.peers[0].kith("logs", re.search(r"kith logs (\w+)", said)[1]), "the-cause")
     same = before == [i["pid"] for i in project.running("server")]
     project.kith("down", "--volumes")
     return same
@@ -35,6 +34,11 @@ def a_crash_loop_is_rolled_back(cluster):
     """The deploy fails with the new version's output, and the version that had stopped for the volume runs again."""
     expect("the same process", deploy_wrong_command(cluster, "restart: unless-stopped, volumes: [rows:/rows]", "echo the-cause; exit 3"),
            False)
+
+
+def a_crash_loop_does_not_replace_a_server(cluster):
+    """The failed instance is removed at once, and its output can still be read."""
+    expect("the same process", deploy_wrong_command(cluster, "restart: unless-stopped", "echo the-cause; exit 3"), True)
 
 
 def an_exit_does_not_replace_a_server(cluster):
@@ -48,7 +52,8 @@ def main():
         cluster.probe_image()
         cluster.start()
         cluster.wait_alive(60)
-        return story(*on(cluster, an_exit_does_not_replace_a_server, a_crash_loop_is_rolled_back))
+        return story(*on(cluster, an_exit_does_not_replace_a_server, a_crash_loop_is_rolled_back,
+                         a_crash_loop_does_not_replace_a_server))
 
 
 if __name__ == "__main__":
