@@ -62,11 +62,13 @@ void first_start_review(struct core *core, struct turn *t, const struct seeds *s
         return;
     buf_reset(&f->silent);
     for (uint32_t i = 0; i < seeds->n; i++) {
-        const struct seed *seed = &seeds->list[i];
+        struct seed seed = seeds->list[i];
 
-        alone = alone && ulid_equal(&seed->answered, &core->self);
-        if (first_start_awaits(core, seed))
-            buf_printf(&f->silent, "%s%s", f->silent.len ? ", " : "", seed->uri);
+        if (ulid_is_zero(&seed.answered))
+            seed.answered = seeds_answered_otherwise(seeds, &seed);
+        alone = alone && ulid_equal(&seed.answered, &core->self);
+        if (first_start_awaits(core, &seed))
+            buf_printf(&f->silent, "%s%s", f->silent.len ? ", " : "", seed.uri);
     }
     f->stage = f->silent.len ? FIRST_START_WAITS : FIRST_START_MAY_FOUND;
     if (alone || PLANTED(PLANT_FOUNDER_ALONE))

@@ -46,6 +46,37 @@ static bool own_uri(const struct seeds *s, struct bytes uri)
     return false;
 }
 
+/* Of tcp://HOST:PORT or ws://HOST:PORT; empty for any other. */
+static struct bytes host_of(struct bytes uri)
+{
+    size_t from = bytes_starts(uri, bytes_str("tcp://"))  ? 6
+                  : bytes_starts(uri, bytes_str("ws://")) ? 5
+                                                          : uri.len;
+    size_t to = uri.len;
+    while (to > from && uri.data[to - 1] != ':')
+        to--;
+    return bytes_of(uri.data + from, to - from);
+}
+
+static bool is_other_transport(struct bytes a, struct bytes b)
+{
+    return host_of(a).len && bytes_equal(host_of(a), host_of(b)) && a.data[0] != b.data[0];
+}
+
+struct ulid seeds_answered_otherwise(const struct seeds *s, const struct seed *seed)
+{
+    struct bytes all = buf_bytes(&s->own), own;
+    while (next_text(&all, &own)) {
+        if (is_other_transport(bytes_str(seed->uri), own))
+            return s->self;
+    }
+    for (uint32_t i = 0; i < s->n; i++) {
+        if (is_other_transport(bytes_str(seed->uri), bytes_str(s->list[i].uri)))
+            return s->list[i].answered;
+    }
+    return (struct ulid){0};
+}
+
 struct seed *seeds_find(struct seeds *s, struct bytes uri)
 {
     for (uint32_t i = 0; i < s->n; i++) {

@@ -75,4 +75,8 @@ bool seeds_are_all(const struct seeds *s, const struct ulid *who);
 /* When something is due. */
 kith_time seeds_deadline(const struct seeds *s);
 
+/* Who has answered at this seed's host by the other transport, TCP or WebSocket; zero: nobody. A token may name a host
+ * by the one, and --seed by the other. */
+struct ulid seeds_answered_otherwise(const struct seeds *s, const struct seed *seed);
+
 #endif
