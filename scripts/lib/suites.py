@@ -131,15 +131,15 @@ def run_program(name, command, **more):
     return tally
 
 
-def test_programs(folder, build, at_once=1, pattern="test_*"):
+def test_programs(folder, build, at_once=1, pattern="test_*", timeout=PATIENCE):
     """Runs all test_* of a folder. One that cannot be executed has failed: it would never be run, and nobody would know."""
     def one(path):
         name = os.path.basename(path)
         if not os.access(path, os.X_OK):
             report(name, Tally(failed=1), "not executable: chmod +x " + path)
             return Tally(failed=1)
-        return run_program(name, [path], env={**os.environ, "KITH_BUILD": os.path.join(ROOT, build),
-                                              "KITH_RELEASE": os.path.join(ROOT, "build")})
+        return run_program(name, [path], timeout=timeout, env={**os.environ, "KITH_BUILD": os.path.join(ROOT, build),
+                                                               "KITH_RELEASE": os.path.join(ROOT, "build")})
 
     total = Tally()
     paths = [p for p in sorted(glob.glob(os.path.join(ROOT, folder, pattern))) if os.path.isfile(p)]
@@ -205,8 +205,8 @@ def suite_cluster(build):
 
 def suite_long(build):
     total = run_program("build the release", ["scripts/build", "kith-sim"])
-    total.add(test_programs("test/cluster", build, 2, "long_*"))
-    total.add(test_programs("test/sim", build, 2, "long_*"))
+    total.add(test_programs("test/cluster", build, 2, "long_*", 2 * PATIENCE))
+    total.add(test_programs("test/sim", build, 2, "long_*", 2 * PATIENCE))
     return total
 
 
