@@ -105,7 +105,7 @@ bool volume_disks_pass(struct node *n, struct node *from, const struct effect_mo
         return false;
     if (e->pass == DATA_PASS_LAST) {
         *here = v->copies[from->index];
-        if (writers_of(d, v))
+        if (writers_of(d, v) & 1u << from->index)
             v->copies[from->index] = ++v->latest;
     }
     return true;
