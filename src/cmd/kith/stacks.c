@@ -37,9 +37,10 @@ bool stacks_is_chosen(struct stack_choice choice, const struct stack_info *stack
 
 const struct stack_info *stacks_require(struct kith *k, const char *name, int *ret_status)
 {
-    struct stack_choice choice =
-        name ? (struct stack_choice){.name = name} : stacks_choose(k, &k->mem);
+    struct stack_choice choice = {.name = name};
 
+    if (!name)
+        choice = stacks_choose(k, &k->mem);
     if (!choice.name) {
         *ret_status =
             kith_usage(k, "name a stack with -p, or run it in a directory with a Compose file");
