@@ -172,6 +172,7 @@ struct effect_read_log {
     uint64_t offset;
     uint32_t tail_bytes;
     int64_t since_ms; /* wall clock; 0: not by time */
+    bool timestamps;  /* at the beginning of each line */
 };
 
 struct effect_exec {
@@ -395,6 +396,7 @@ enum data_pass {
     DATA_PASS_REMOVE, /* what this host has of `data`, in its place or aside, is removed. Answered if `number` is set */
     DATA_PASS_CREATE, /* a new volume, filled from the blob `seed` if there is one */
     DATA_PASS_PROBE, /* nothing is copied: checks that this host could start `probe`, and fetches its image */
+    DATA_PASS_SYNC, /* the files of the blob `seed` are copied into an existing volume */
 };
 
 struct effect_move_data {

@@ -145,6 +145,7 @@ static const struct wire_field effect_read_log_fields[] = {
     TABLE_FIELD(effect_read_log, 3, offset, U64),
     TABLE_FIELD(effect_read_log, 4, tail_bytes, U32),
     TABLE_FIELD(effect_read_log, 5, since_ms, I64),
+    TABLE_FIELD(effect_read_log, 6, timestamps, BOOL),
 };
 TABLE(effect_read_log);
 
@@ -306,8 +307,9 @@ TABLE(effect_stream);
 static const struct wire_enum_value data_pass_values[] = {
     {DATA_PASS_LIVE, "live"},     {DATA_PASS_LAST, "last"},     {DATA_PASS_GIVE_UP, "give-up"},
     {DATA_PASS_REMOVE, "remove"}, {DATA_PASS_CREATE, "create"}, {DATA_PASS_PROBE, "probe"},
+    {DATA_PASS_SYNC, "sync"},
 };
-static const struct wire_enum data_pass_enum = {"data_pass", data_pass_values, 6};
+static const struct wire_enum data_pass_enum = {"data_pass", data_pass_values, 7};
 
 static const struct wire_field effect_move_data_fields[] = {
     TABLE_FIELD(effect_move_data, 1, number, U64),

@@ -132,7 +132,7 @@ TABLE(event_checked);
 static const struct wire_field event_log_read_fields[] = {
     TABLE_FIELD(event_log_read, 1, request, U64), TABLE_FIELD(event_log_read, 2, offset, U64),
     TABLE_FIELD(event_log_read, 3, next, U64),    TABLE_FIELD(event_log_read, 4, data, BYTES),
-    TABLE_FIELD(event_log_read, 5, why, STR),
+    TABLE_FIELD(event_log_read, 5, why, STR),     TABLE_FIELD(event_log_read, 6, timestamps, BOOL),
 };
 TABLE(event_log_read);
 

@@ -184,6 +184,7 @@ struct event_log_read {
     uint64_t offset, next;
     struct bytes data;
     struct bytes why; /* not empty: it could not be read */
+    bool timestamps;  /* `data` has them */
 };
 
 struct event_zone_read {

@@ -425,6 +425,31 @@ static void create(struct move *m)
     buf_deinit(&why);
 }
 
+/* ---- files for an existing volume ---- */
+
+static void on_merged(void *arg, int status, const char *why)
+{
+    finish(arg, status == 0 ? "" : why);
+}
+
+static void merge(struct move *m)
+{
+    const struct mover_config *c = m->all->config;
+    struct program_plan plan = {.uid = geteuid(),
+                                .gid = getegid(),
+                                .argv = {c->kith_run, "sync",
+                                         storage_blob_path(&m->mem, c->data, m->what.seed),
+                                         m->folder.place, NULL},
+                                .ended = on_merged,
+                                .arg = m};
+    struct buf why = {0};
+
+    m->state = STATE_PREPARES;
+    if (program_start(&m->program, c->set, &plan, &why) != 0)
+        finish(m, buf_cstr(&why));
+    buf_deinit(&why);
+}
+
 /* ---- whether an instance could start here ---- */
 
 static void on_probed(void *arg, int status, const char *why)
@@ -479,7 +504,8 @@ static void take_owner(struct move *m)
 /* Services are down, or wait for their start, until these have ended. */
 static bool is_urgent(const struct move *m)
 {
-    return m->what.pass == DATA_PASS_LAST || m->what.pass == DATA_PASS_CREATE;
+    return m->what.pass == DATA_PASS_LAST || m->what.pass == DATA_PASS_CREATE ||
+           m->what.pass == DATA_PASS_SYNC;
 }
 
 static void start(struct move *m)
@@ -496,6 +522,9 @@ static void start(struct move *m)
         break;
     case DATA_PASS_CREATE:
         create(m);
+        break;
+    case DATA_PASS_SYNC:
+        merge(m);
         break;
     case DATA_PASS_PROBE:
         probe(m);
