@@ -87,6 +87,9 @@ static bool is_done(const struct session_group *g, kith_time now_us)
     if (g->own && !g->own->ended && g->counts->expired && g->own->confirmed_us &&
         now_us < g->own->confirmed_us + g->own->ttl_ms * KITH_MS)
         return false;
+    /* The voters need the replaced row until they have confirmed the takeover. */
+    if (!g->counts->ended && !ulid_is_zero(&g->counts->taken_from))
+        return false;
     return g->own && (g->own != g->counts || (g->own->ended && g->n == 1));
 }
 
@@ -100,7 +103,9 @@ static void look(struct key_store *store, struct context *c, struct turn *t)
 
         for (; p != g.next; p = TREE_NEXT(session_places, /* tree= */ NULL, p))
             p->end_us = decides && p == g.counts ? end_of(c, t, p) : KITH_NEVER;
-        if (is_done(&g, t->now_us))
+        if (g.own == g.counts && session_takeover_is_void(&g))
+            g.own->end_us = t->now_us;
+        else if (is_done(&g, t->now_us))
             sessions_drop(store, c, t, &g.own->id);
     }
 }

@@ -5,7 +5,7 @@
  * answers, as long as more than half of the voters live (catalog/voters.h):
  *
  *     somebody renews it    it takes the session over, with a row of its own that has one move more; its TTL counts
- *                           there
+ *                           there. If the takeover turns out to be void (session_places.h), the session ends
  *     somebody ends it      it ends
  *     its TTL passes        likewise; that begins again when this peer finds that it is the one
  *     its node is considered dead, is not restarting, and it is not `unwatched`: likewise, at once

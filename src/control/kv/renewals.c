@@ -59,37 +59,19 @@ static void merge_session(struct key_store *store, struct turn *t, struct bytes 
     arena_deinit(&mem);
 }
 
-/* The host that took it over may have missed that its owner had ended it, which leaves only a deleted row. */
-static bool was_ended_before_takeover(struct key_store *store, struct context *c, struct turn *t,
-                                      const struct ulid *session)
-{
-    struct arena mem = {0};
-    struct buf key = {0};
-    struct session_row row;
-    struct ulid node;
-
-    if (sessions_read(store, c, t, session, &node, &row, &mem) && !ulid_is_zero(&row.taken_from))
-        instance_key_put(&key, &row.taken_from, session);
-    bool ended = key.len && state_is_deleted(t->state, TABLE_ID_SESSION, buf_bytes(&key));
-
-    buf_deinit(&key);
-    arena_deinit(&mem);
-    return ended;
-}
-
 /* Confirms that this host may renew the session, unless this voter knows better. A voter that holds a proposed voter
  * set abstains, because that set may already decide. */
 static bool confirm(struct key_store *store, struct context *c, struct turn *t,
                     const struct ulid *session, const struct ulid *node, uint64_t set)
 {
-    struct session_place *p =
-        session_places_find(&store->sessions.places, session, &c->self).counts;
+    struct session_group g = session_places_find(&store->sessions.places, session, &c->self);
+    struct session_place *p = g.counts;
 
     if (set != c->catalog.voters.stamp || !voters_have(&c->catalog, &c->self) ||
         acceptor_holds_set(&store->holder) || !p || !ulid_equal(&p->node, node) ||
         !session_lives(c, node,
                        &(struct session_row){.ended = p->ended, .unwatched = p->unwatched}) ||
-        was_ended_before_takeover(store, c, t, session))
+        session_takeover_is_void(&g))
         return false;
     p->confirmed_us = t->now_us;
     return true;
@@ -114,19 +96,33 @@ void renewals_receive_question(struct key_store *store, struct context *c, struc
     arena_deinit(&mem);
 }
 
-static bool may_be_in_use(struct key_store *store, const struct context *c, const struct turn *t,
-                          const struct ulid *session)
+static bool carries(const struct keys_ask *ask, const struct row *row)
+{
+    for (uint32_t i = 0; row && i < ask->records_n; i++) {
+        if (bytes_equal(ask->records[i], row->record))
+            return true;
+    }
+    return false;
+}
+
+/* An end that the request does not carry is unknown to the other voters, which could still confirm a live row. */
+static bool may_be_in_use(struct key_store *store, struct context *c, struct turn *t,
+                          const struct keys_ask *ask, const struct ulid *session)
 {
     struct session_group g = session_places_find(&store->sessions.places, session, &c->self);
 
     if (!g.counts || !g.counts->ended)
         return g.counts != NULL;
-    for (struct session_place *p = g.first; g.counts->expired && p != g.next;
+    bool all_store_the_end = carries(ask, sessions_find(store, c, t, session));
+
+    for (struct session_place *p = g.first; p != g.next;
          p = TREE_NEXT(session_places, /* tree= */ NULL, p)) {
         kith_time since_us = store->renewals.set_us;
 
         since_us = p->confirmed_us > since_us ? p->confirmed_us : since_us;
-        if (!p->ended && t->now_us < since_us + p->ttl_ms * KITH_MS)
+        bool recent = g.counts->expired && t->now_us < since_us + p->ttl_ms * KITH_MS;
+
+        if (!p->ended && (recent || !all_store_the_end))
             return true;
     }
     return false;
@@ -143,7 +139,7 @@ void renewals_check_ending(struct key_store *store, struct context *c, struct tu
     for (uint32_t i = 0; i < ask->records_n; i++)
         merge_session(store, t, ask->records[i]);
     for (uint32_t i = 0; i < ask->ending_n; i++) {
-        if (may_be_in_use(store, c, t, &ask->ending[i]))
+        if (may_be_in_use(store, c, t, ask, &ask->ending[i]))
             kept[ret->kept_n++] = ask->ending[i];
     }
     ret->kept = kept;
@@ -290,9 +286,7 @@ static bool advance(struct key_store *store, struct context *c, struct turn *t, 
 
     if (confirmed)
         renewals_prove(store, c, &one->session);
-    if (confirmed &&
-        !ulid_is_zero(
-            &row.taken_from)) { /* from now on that host deletes its row because of the takeover */
+    if (confirmed && !ulid_is_zero(&row.taken_from)) { /* the replaced row can be deleted now */
         row.taken_from = (struct ulid){0};
         (void)sessions_write(store, c, t, &one->session, &row);
     }

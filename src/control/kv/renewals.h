@@ -11,8 +11,8 @@
  *                              voter also blocks the release until one TTL after its confirmation.
  *
  * Half of a voter set need not overlap a majority of the set before it. So a session that is older than the set, or
- * than this daemon, needs a majority for its first renewal. So does one that was taken over, and a voter that knows its
- * previous host to have ended it does not confirm.
+ * than this daemon, needs a majority for its first renewal. So does one that was taken over, and a voter confirms a
+ * takeover only while it has the live row that was replaced.
  *
  * Confirmations are not stored. After a restart, and when the voter set changes, a voter behaves as if it had just
  * confirmed every session. While a member is older than FEATURE_RENEWALS, renewals are local.

@@ -46,6 +46,7 @@ void session_places_row(struct session_places *all, const struct row *row)
         mem_free(p);
     } else {
         p = find_or_add(all, &key);
+        p->taken_from = says.taken_from;
         p->ttl_ms = says.ttl_ms;
         p->moves = says.moves;
         p->ended = says.ended;
@@ -81,4 +82,20 @@ struct session_group session_places_find(const struct session_places *all, const
     if (!first || !ulid_equal(&first->id, id))
         return (struct session_group){0};
     return session_places_group(first, self);
+}
+
+bool session_takeover_is_void(const struct session_group *g)
+{
+    const struct session_place *replaced = NULL;
+    uint32_t ended_moves = 0;
+
+    if (!g->counts || g->counts->ended || ulid_is_zero(&g->counts->taken_from))
+        return false;
+    for (struct session_place *p = g->first; p != g->next; p = TREE_NEXT(session_places, NULL, p)) {
+        if (p->ended)
+            ended_moves = p->moves > ended_moves ? p->moves : ended_moves;
+        else if (ulid_equal(&p->node, &g->counts->taken_from))
+            replaced = p;
+    }
+    return !replaced || ended_moves > replaced->moves;
 }

@@ -13,6 +13,7 @@ struct row;
 struct session_place {
     TREE_ENTRY(session_place) by_id;
     struct ulid id, node;
+    struct ulid taken_from; /* not zero: a takeover that no majority has confirmed yet */
     uint32_t ttl_ms, moves;
     bool ended, expired, unwatched;
     uint64_t proven_set;    /* renewals.h: no voter set before this one has released its locks */
@@ -49,5 +50,8 @@ struct session_group session_places_find(const struct session_places *all, const
                                          const struct ulid *self);
 /* From its first place on. */
 struct session_group session_places_group(struct session_place *first, const struct ulid *self);
+/* The row that counts is an unconfirmed takeover, and nothing here shows that the session was alive at that time: the
+ * row that it replaces is gone, or has ended. A host can take over from an outdated row. */
+bool session_takeover_is_void(const struct session_group *g);
 
 #endif

@@ -126,8 +126,8 @@ static bool is_own(const struct context *c, struct bytes key)
     return memcmp(key.data, c->self.b, sizeof(c->self.b)) == 0;
 }
 
-/* A session must not return to life when the host that ended it is forgotten, which drops that host's rows. So every
- * host that sees the ending row go before the others writes one of its own. */
+/* A session must not return to life when the row that ended it goes before the others: its host was forgotten, or did
+ * not know of them. So every host that sees this writes an ending row of its own. */
 static void keep_ended(struct key_store *store, struct context *c, struct turn *t,
                        const struct session_place *was)
 {
@@ -138,9 +138,8 @@ static void keep_ended(struct key_store *store, struct context *c, struct turn *
     if (session_places_find(&store->sessions.places, &was->id, &c->self).counts &&
         sessions_read(store, c, t, &was->id, &node, &row, &mem) && !row.ended &&
         row.moves <= was->moves) {
-        row.moves = was->moves + 1;
-        row.ended = true;
-        row.expired = was->expired;
+        row.moves = row.moves < was->moves ? was->moves : row.moves + 1;
+        row.ended = row.expired = true;
         (void)sessions_write(store, c, t, &was->id, &row);
     }
     arena_deinit(&mem);
@@ -157,7 +156,7 @@ static void index_row(struct key_store *store, struct context *c, struct turn *t
     struct session_place was = counts ? *counts : (struct session_place){0};
 
     session_places_row(&store->sessions.places, row);
-    if (was.ended && !state_held(t->state, TABLE_ID_SESSION, row->key)) /* dropped, not deleted */
+    if (was.ended && !state_get(t->state, TABLE_ID_SESSION, row->key))
         keep_ended(store, c, t, &was);
 }
 

@@ -559,24 +559,61 @@ static void a_session_stays_ended_when_the_host_that_ended_it_is_forgotten(void 
     world_free(w);
 }
 
-static void a_host_that_missed_the_end_cannot_revive_a_session(void **state)
+/* A session of host 0 that host 2 takes over when host 0 is away. */
+static struct ulid open_for_takeover(struct world *w)
 {
-    (void)state;
-    struct world *w = world_new(3);
     struct ulid id, heir = {0};
 
     world_pass(w, KITH_SEC);
-    do { /* one that host 2 takes over when host 0 is away */
+    do {
         id = open_session(w, 0, &(struct session_row){.ttl_ms = 60000, .unwatched = true});
         assert_true(place_next_coordinator(&w->nodes[0].control->context.catalog, &id,
                                            &w->nodes[0].id, 1, &heir));
     } while (!ulid_equal(&heir, &w->nodes[2].id));
     world_pass(w, KITH_SEC);
+    return id;
+}
+
+/* No host notices it. */
+static void drop_traffic_of(struct world *w, unsigned node, bool dropped)
+{
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        w->nodes[k].cut_from[node] = w->nodes[node].cut_from[k] = dropped && k != node;
+}
+
+static void a_host_that_missed_the_end_cannot_revive_a_session(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct ulid id = open_for_takeover(w);
+
     w->nodes[0].cut_from[2] = w->nodes[2].cut_from[0] = true;
     assert_true(end_session(w, 0, &id));
     world_pass(w, KITH_SEC);
     world_kill(w, 0);
     world_pass(w, KITH_SEC);
+    assert_false(renew(w, 2, &id));
+
+    world_heal(w, 1, 2);
+    world_pass(w, KITH_SEC);
+    assert_false(renew(w, 2, &id));
+    assert_true(world_refused(w, "it has ended")); /* so its client opens a new one */
+    world_free(w);
+}
+
+static void a_host_that_missed_a_forget_cannot_revive_a_session(void **state)
+{
+    (void)state;
+    struct world *w = world_new(5);
+    struct ulid id = open_for_takeover(w);
+
+    assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &id));
+    world_kill(w, 0);
+    world_pass(w, KITH_SEC);
+    drop_traffic_of(w, 2, true);
+    world_forget(w, 0, 1);
+    world_pass(w, KITH_SEC);
+    drop_traffic_of(w, 2, false);
     assert_false(renew(w, 2, &id));
     world_free(w);
 }
@@ -623,6 +660,7 @@ int main(void)
         cmocka_unit_test(a_delete_wins_over_an_earlier_write_that_it_did_not_see),
         cmocka_unit_test(a_session_stays_ended_when_the_host_that_ended_it_is_forgotten),
         cmocka_unit_test(a_host_that_missed_the_end_cannot_revive_a_session),
+        cmocka_unit_test(a_host_that_missed_a_forget_cannot_revive_a_session),
         cmocka_unit_test(half_of_a_new_voter_set_confirms_nothing),
     };
 
