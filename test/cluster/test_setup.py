@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """`kith setup` on three hosts, each with its own network, files and processes' folders: three commands, and a cluster runs."""
+import contextlib
 import functools
 import json
 import os
@@ -51,6 +52,13 @@ class Host:
         listed = subprocess.run(["ip", "netns", "pids", self.space], capture_output=True, text=True, check=False).stdout.split()
         return [int(pid) for pid in listed]
 
+    def kill_daemon(self):
+        for pid in self.pids():
+            with contextlib.suppress(FileNotFoundError), open("/proc/%d/comm" % pid, encoding="utf-8") as file:
+                if file.read() == "kithd\n":
+                    os.kill(pid, signal.SIGKILL)
+                    wait("kithd to exit", lambda: pid not in self.pids(), 30)
+
     def end(self):
         """All that runs on the host, the shell that holds its files last."""
         for pid in self.pids():
@@ -96,10 +104,7 @@ def typed_again(hosts):
     expect("status", done.returncode, 1)
     expect("reason", "this host is set up" in done.stderr, True)
     expect("members", alive(hosts[1]), ["host1", "host2", "host3"])
-    for pid in hosts[1].pids():
-        with open("/proc/%d/comm" % pid, encoding="utf-8") as file:
-            if file.read() == "kithd\n":
-                os.kill(pid, signal.SIGKILL)
+    hosts[1].kill_daemon()
     expect("a daemon that has ended", "host2 is a member" in hosts[1].kith("setup"), True)
     wait("all to know it", lambda: alive(hosts[0]) == ["host1", "host2", "host3"], 30)
 
@@ -119,12 +124,27 @@ def one_is_killed(hosts):
     wait("both instances on the hosts that are left", whole, 60)
 
 
+def first_host_loses_its_data(hosts):
+    """The first host does not start a second cluster after it lost its data, and joins again as its error says"""
+    first, other = [host for host in hosts if host.holder.poll() is None]
+    first.kill_daemon()
+    first.run("find", "/var/lib/kith", "-mindepth", "1", "-delete")
+    done = first.run(os.path.join(BUILD, "kith"), "setup")
+    expect("status", (done.returncode, "kith token new --seed" in done.stderr), (1, True))
+    seed = re.search(r'^bind: "(.*)"', other.run("cat", "/etc/kith/kithd.yaml").stdout, re.M)[1]
+    first.kith("token", "new", "--seed", seed, "--out", "/etc/kith/token", "--force")
+    first.kill_daemon()
+    first.kith("setup")
+    wait("it to join", lambda: alive(first) == [first.name, other.name], 30)
+
+
 def main():
     with Namespaces(HOSTS, net="10.88.1") as spaces:
         hosts = [Host(spaces, number) for number in range(1, HOSTS + 1)]
         try:
             return story(functools.partial(three_commands, hosts), functools.partial(where_the_manual_says, hosts),
-                         functools.partial(typed_again, hosts), functools.partial(one_is_killed, hosts))
+                         functools.partial(typed_again, hosts), functools.partial(one_is_killed, hosts),
+                         functools.partial(first_host_loses_its_data, hosts))
         finally:
             for host in hosts:
                 host.end()

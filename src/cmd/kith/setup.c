@@ -177,23 +177,24 @@ static void start_alone(const char *program)
         waitpid(pid, NULL, 0);
 }
 
-/* What the daemon says of itself once it answers, and is a member; NULL: it does not. */
-static const struct info *wait_for_daemon(struct kith *k, bool joins)
+/* The daemon's last answer; NULL: there was none. It waits until that many members are alive. */
+static const struct info *wait_for_daemon(struct kith *k, uint32_t members)
 {
     const struct get_info request = {0};
     kith_time until_us = ask_now() + READY_US;
+    const struct info *info = NULL;
 
     do {
         struct ask a = ask_once(k, WIRE_GET_INFO, &request, 1000);
-        const struct info *info = a.answer;
 
-        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INFO && !ulid_is_zero(&info->cluster) &&
-            (!joins || info->members_alive > 1))
-            return info;
+        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INFO)
+            info = a.answer;
+        if (info && !ulid_is_zero(&info->cluster) && info->members_alive >= members)
+            break;
         ask_hang_up(k);
         ask_pause();
     } while (ask_now() < until_us);
-    return NULL;
+    return info;
 }
 
 static int start(struct kith *k, bool joins)
@@ -204,12 +205,21 @@ static int start(struct kith *k, bool joins)
         start_alone(find_kithd(&k->mem));
     else if (run((const char *const[]){"systemctl", "enable", "--now", "kithd", NULL}) != 0)
         return kith_failed("systemd did not start the daemon: see `systemctl status kithd`");
-    const struct info *info = wait_for_daemon(k, joins);
+    uint32_t members = joins ? 2 : 1;
+    const struct info *info = wait_for_daemon(k, members);
+    const char *log = systemd ? "`journalctl -u kithd`" : LOG_FILE;
 
     if (!info)
-        return kith_failed("the daemon %s: see %s",
-                           joins ? "does not answer, or no other member does" : "does not answer",
-                           systemd ? "`journalctl -u kithd`" : LOG_FILE);
+        return kith_failed("the daemon does not answer: see %s", log);
+    if (info->members_alive < members && joins)
+        return kith_failed("the daemon runs, but no other member answers: see %s", log);
+    if (info->members_alive < members)
+        return kith_failed(
+            "the daemon runs, but is in no cluster: see %s.\n"
+            "If this host has lost its data, give it a token that names a running host, and restart kithd:\n"
+            "  kith token new --seed ADDR --out " TOKEN_FILE " --force\n"
+            "If no other host is left, stop kithd, remove " CONFIG_FILE " and run `kith setup`",
+            log);
     buf_printf(&k->out, BYTES_FMT " is a member of cluster %s, with %u alive\n",
                BYTES_ARG(info->name), ulid_text(&info->cluster).s, info->members_alive);
     return KITH_DONE;
@@ -242,23 +252,33 @@ static void invite(struct kith *k, const struct cluster_keys *keys, const char *
     wipe(&encoded);
 }
 
-static int found(struct kith *k, const struct cluster_keys *keys, const char *addr)
+static int write_own_token(struct kith *k, const struct cluster_keys *keys, const char *addr,
+                           bool founder)
 {
     struct bytes seed = bytes_str(addr);
+    struct token_request request = {
+        .kind = PRINCIPAL_KIND_NODE, .seeds = &seed, .seeds_n = 1, .expires_ms = DAY_MS};
     struct buf encoded = {0};
 
-    issue_token(&encoded, keys,
-                (struct token_request){.kind = PRINCIPAL_KIND_NODE,
-                                       .seeds = &seed,
-                                       .seeds_n = 1,
-                                       .ring_secret = keys->ring_secret,
-                                       .expires_ms = DAY_MS});
+    if (founder)
+        request.ring_secret = keys->ring_secret;
+    issue_token(&encoded, keys, request);
     int status = write_token(k, buf_bytes(&encoded));
 
     wipe(&encoded);
+    return status;
+}
+
+/* The founder's token does not stay: with it, a host that lost its data would start a second cluster with the same id. */
+static int found(struct kith *k, const struct cluster_keys *keys, const char *addr)
+{
+    int status = write_own_token(k, keys, addr, /* founder= */ true);
+
     if (status == KITH_DONE)
         status = write_config(k, addr);
-    return status == KITH_DONE ? start(k, /* joins= */ false) : status;
+    if (status == KITH_DONE)
+        status = start(k, /* joins= */ false);
+    return status == KITH_DONE ? write_own_token(k, keys, addr, /* founder= */ false) : status;
 }
 
 /* --bind, or what can be found out. NULL: said why not. */
