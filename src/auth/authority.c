@@ -411,6 +411,7 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_SUBMIT_BATCH:
     case WIRE_CHANGE_VOLUME:
     case WIRE_PUT_BLOB:
+    case WIRE_RESOLVE_IMAGES:
     case WIRE_EXEC:
     case WIRE_INVITE_BRIDGE: /* what leaves the cluster, and which others are believed */
     case WIRE_JOIN_BRIDGE:

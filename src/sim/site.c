@@ -278,6 +278,14 @@ static void execute_signal(struct site *s, const struct effect_signal *e, kith_t
     sim_procs_signal(s->procs, e, now_us);
 }
 
+static void execute_pubsub(struct site *s, const struct effect *e, kith_time now_us)
+{
+    if (e->kind == EFFECT_PUBLISH)
+        net_publish(s->w->net, s->index, e->publish, now_us);
+    else
+        net_subscribe(s->w->net, s->index, e->subscribe.uri, e->subscribe.on, now_us);
+}
+
 /* Executes one effect. True: the daemon is gone. */
 static bool execute(struct site *s, const struct effect *e, kith_time now_us)
 {
@@ -289,10 +297,8 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
         execute_reply(s, &e->reply, now_us);
         break;
     case EFFECT_PUBLISH:
-        net_publish(s->w->net, s->index, e->publish, now_us);
-        break;
     case EFFECT_SUBSCRIBE:
-        net_subscribe(s->w->net, s->index, e->subscribe.uri, e->subscribe.on, now_us);
+        execute_pubsub(s, e, now_us);
         break;
     case EFFECT_RING:
         execute_ring(s, now_us);
@@ -348,6 +354,7 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_LOOKUP: /* no applications there */
     case EFFECT_MESH_TRUST:
     case EFFECT_DISCARD: /* simulated processes have no writable layer */
+    case EFFECT_IMAGES:  /* simulated services have no images */
     case EFFECT_BLOB:    /* simulated clients upload none */
     case EFFECT_NETWORK:
     case EFFECT_MESH_RELAY:

@@ -68,6 +68,7 @@ static bool is_hosts_own(enum table_id table)
     case TABLE_ID_MEMBER:
     case TABLE_ID_INSTANCE:
     case TABLE_ID_STORED:
+    case TABLE_ID_IMAGE:
     case TABLE_ID_REGISTRATION:
     case TABLE_ID_SESSION:
     case TABLE_ID_MAINTENANCE:

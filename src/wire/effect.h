@@ -49,6 +49,7 @@ enum effect_kind {
     EFFECT_STREAM,     /* a member may have a byte stream to this host; or may have none any more */
     EFFECT_DISCARD,    /* the instance `clean` has left this host: its writable layer is removed */
     EFFECT_BLOB,
+    EFFECT_IMAGES,
     EFFECT_MOVE_DATA, /* bring a service's data folder here: EVENT_DATA_MOVED answers */
     EFFECT_GATEWAY,   /* gateways of other clusters may connect, or no longer */
     EFFECT_EXIT, /* the daemon ends now; instances that still run are left running. Or it starts once more */
@@ -425,6 +426,20 @@ struct effect_blob {
     struct bytes data;
 };
 
+/* Work on this host's image store. EVENT_DATA_MOVED answers. The structs are those of proto/image.toml. */
+enum images_task {
+    IMAGES_TASK_CATALOG, /* stores the image_catalog `order`; the result is an image_inventory */
+    IMAGES_TASK_COPY,    /* fetches the reference `order` from another host */
+    IMAGES_TASK_RESOLVE, /* `order` is a resolve_order; the result is resolved_images */
+};
+
+struct effect_images {
+    uint64_t number; /* repeated in the answer */
+    enum images_task task;
+    struct ulid cluster;
+    struct bytes order;
+};
+
 struct effect_log {
     enum log_level level;
     struct bytes text;
@@ -466,6 +481,7 @@ struct effect {
         struct effect_stream stream;
         struct effect_move_data move_data;
         struct effect_blob blob;
+        struct effect_images images;
         struct effect_log log;
         struct effect_ring
             gateway; /* keys of this cluster's gateways; all zero: none is needed here */

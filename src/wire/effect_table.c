@@ -339,6 +339,21 @@ static const struct wire_field effect_blob_fields[] = {
 };
 TABLE(effect_blob);
 
+static const struct wire_enum_value images_task_values[] = {
+    {IMAGES_TASK_CATALOG, "catalog"},
+    {IMAGES_TASK_COPY, "copy"},
+    {IMAGES_TASK_RESOLVE, "resolve"},
+};
+static const struct wire_enum images_task_enum = {"images_task", images_task_values, 3};
+
+static const struct wire_field effect_images_fields[] = {
+    TABLE_FIELD(effect_images, 1, number, U64),
+    TABLE_FIELD(effect_images, 2, task, ENUM, .names = &images_task_enum),
+    TABLE_FIELD(effect_images, 3, cluster, ULID),
+    TABLE_FIELD(effect_images, 4, order, BYTES, .secret = true),
+};
+TABLE(effect_images);
+
 static const struct wire_enum_value log_level_values[] = {
     {LOG_DEBUG_, "debug"},
     {LOG_INFO_, "info"},
@@ -407,6 +422,7 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_BACKUP] = {"backup", &effect_backup_table},
     [EFFECT_STREAM] = {"stream", &effect_stream_table},
     [EFFECT_BLOB] = {"blob", &effect_blob_table},
+    [EFFECT_IMAGES] = {"images", &effect_images_table},
     [EFFECT_MOVE_DATA] = {"move-data", &effect_move_data_table},
     [EFFECT_GATEWAY] = {"gateway", &effect_ring_table},
     [EFFECT_EXIT] = {"exit", &effect_exit_table},

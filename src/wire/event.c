@@ -198,6 +198,8 @@ static const struct wire_field event_data_moved_fields[] = {
     TABLE_FIELD(event_data_moved, 2, bytes, U64),
     TABLE_FIELD(event_data_moved, 3, why, STR),
     TABLE_FIELD(event_data_moved, 4, aside, ULID),
+    TABLE_FIELD(event_data_moved, 5, by_host, BOOL),
+    TABLE_FIELD(event_data_moved, 6, result, BYTES, .secret = true),
 };
 TABLE(event_data_moved);
 

@@ -244,10 +244,12 @@ struct event_backed_up {
 };
 
 struct event_data_moved {
-    uint64_t number;   /* as in the effect */
-    uint64_t bytes;    /* that were sent for this pass */
-    struct bytes why;  /* not empty: the folder is not here as it is there */
-    struct ulid aside; /* as in event_started */
+    uint64_t number;     /* as in the effect */
+    uint64_t bytes;      /* that were sent for this pass */
+    struct bytes why;    /* not empty: the folder is not here as it is there */
+    struct ulid aside;   /* as in event_started */
+    bool by_host;        /* a probe has failed for a reason that another host may not have */
+    struct bytes result; /* of EFFECT_IMAGES */
 };
 
 struct event_sample {         /* since the last one; what cannot be found out is 0 */

@@ -16,6 +16,7 @@
 #include "wire/gen/flag.h"
 #include "wire/gen/health.h"
 #include "wire/gen/holder.h"
+#include "wire/gen/image.h"
 #include "wire/gen/secret.h"
 
 #include <string.h>
@@ -397,6 +398,18 @@ static void put_blob(struct needs *n, const void *request)
         NEED_ALL(RUN, SERVICE);
 }
 
+/* The hosts read images with their own credentials, so this needs what running them needs. */
+static void resolve_images(struct needs *n, const void *request)
+{
+    const struct resolve_images *r = request;
+
+    put_blob(n, &(struct put_blob){.stack = r->stack, .service = r->service});
+    for (uint32_t i = 0; i < r->references_n; i++) {
+        if (bytes_starts(r->references[i], bytes_str("oci:")))
+            NEED_ALL(RUN, NODE);
+    }
+}
+
 /* ---- the rest ---- */
 
 static void put_flags(struct needs *n, const void *request)
@@ -540,6 +553,7 @@ static const struct line lines[] = {
     FREE(GET_BLOB),
     BY(CHANGE_VOLUME, change_volume),
     BY(PUT_BLOB, put_blob),
+    BY(RESOLVE_IMAGES, resolve_images),
     FREE(GET_GRAPH),
 
     FREE(PING),

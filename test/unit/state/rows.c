@@ -7,8 +7,8 @@
 #include "wire/gen/audit.h"
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
-#include "wire/gen/graph.h"
 #include "wire/gen/holder.h"
+#include "wire/gen/image.h"
 #include "wire/gen/rotation.h"
 #include "wire/gen/secret.h"
 
@@ -126,6 +126,9 @@ static void encode_of_stacks(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_STORED:
         stored_row_encode(out, &(struct stored_row){.bytes = n});
         break;
+    case TABLE_ID_IMAGE:
+        image_row_encode(out, &(struct image_row){.reference = bytes_of("abcdefgh", 1 + n % 8)});
+        break;
     default:
         stack_row_encode(out, &(struct stack_row){.deployed_ms = n});
         break;
@@ -161,6 +164,7 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_NETWORK:
     case TABLE_ID_SERVICE_ADDRESS:
     case TABLE_ID_STORED:
+    case TABLE_ID_IMAGE:
     case TABLE_ID_STACK:
         encode_of_stacks(out, table, n);
         break;
