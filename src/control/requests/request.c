@@ -226,6 +226,14 @@ static bool receive_registry(struct control *c, struct turn *t, const struct inc
     return is;
 }
 
+/* A forgotten host deletes its data as soon as it learns of that, so it would neither use nor return a lease or a run. */
+static bool may_propose(const struct control *c, struct turn *t, const struct incoming *in)
+{
+    const struct member *sender = members_get(c->context.catalog.members, &in->who.id);
+
+    return allowed(t, in, AUTHORITY_GOSSIP, (struct bytes){0}) && !(sender && sender->forgotten);
+}
+
 /* What peers ask and tell each other. */
 static bool receive_peer(struct control *c, struct turn *t, const struct incoming *in)
 {
@@ -259,15 +267,15 @@ static bool receive_peer(struct control *c, struct turn *t, const struct incomin
             confirm_received(&c->context, t, in);
         return true;
     case WIRE_KEYS_ASK:
-        if (allowed(t, in, AUTHORITY_GOSSIP, (struct bytes){0}))
+        if (may_propose(c, t, in))
             acceptor_receive(&c->store, &c->context, t, in);
         return true;
     case WIRE_CLAIM_RUN:
-        if (allowed(t, in, AUTHORITY_GOSSIP, (struct bytes){0}))
+        if (may_propose(c, t, in))
             claiming_receive(&c->store, &c->context, t, in);
         return true;
     case WIRE_CLAIM_LEASE:
-        if (allowed(t, in, AUTHORITY_GOSSIP, (struct bytes){0}))
+        if (may_propose(c, t, in))
             claiming_receive_lease(&c->store, &c->context, t, in);
         return true;
     case WIRE_PASS_VOTE:
@@ -279,7 +287,7 @@ static bool receive_peer(struct control *c, struct turn *t, const struct incomin
             parcels_passed(&c->bridges, &c->context, t, in->payload);
         return true;
     case WIRE_CLAIM_BRIDGE:
-        if (allowed(t, in, AUTHORITY_GOSSIP, (struct bytes){0}))
+        if (may_propose(c, t, in))
             joining_receive(&c->store, &c->context, t, in);
         return true;
     case WIRE_KEYS_TOLD:

@@ -307,6 +307,26 @@ static void test_but_not_for_one_that_has_stopped(void **state)
     world_free(w);
 }
 
+static void test_a_forgotten_host_does_not_delay_its_successor(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_redis(PARTITION_QUORUM, &host);
+    struct node *forgotten = &w->nodes[host];
+
+    for (unsigned k = 0; k < 3; k++)
+        w->nodes[k].cut_from[host] = forgotten->cut_from[k] = k != host;
+    world_forget(w, host, (host + 1) % 3);
+    pass_alone(w, KITH_SEC);
+    for (unsigned k = 0; k < 3; k++) /* it has missed the news, and asks for its lease */
+        w->nodes[k].cut_from[host] = forgotten->cut_from[k] = false;
+    pass_alone(w, LEASE_TERM + KITH_SEC);
+    assert_int_equal(world_running_on(w, host, "redis"), 0);
+    world_until(w, world_running(w, "redis") == 1, 15 * KITH_SEC);
+    assert_int_equal(world_running_on(w, host, "redis"), 0);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -320,6 +340,7 @@ int main(void)
         cmocka_unit_test(test_a_suspended_host_knows_at_once),
         cmocka_unit_test(test_a_recreated_service_waits_for_its_predecessor),
         cmocka_unit_test(test_but_not_for_one_that_has_stopped),
+        cmocka_unit_test(test_a_forgotten_host_does_not_delay_its_successor),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
