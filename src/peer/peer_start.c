@@ -22,7 +22,11 @@ static uint64_t next_incarnation(const struct state *state, const struct event_s
     struct bytes stored = local(s, "node/incarnation");
     if (stored.len == sizeof(last))
         memcpy(&last, stored.data, sizeof(last));
-    return (row > last ? row : last) + 1;
+    last = row > last ? row : last;
+    /* Rows up to the verdict's incarnation are dropped if it says that this host was forgotten (core_forget()). */
+    if (state_major(state, TABLE_ID_VERDICT, ulid_bytes(&s->node)) == last + 1)
+        last++;
+    return last + 1;
 }
 
 static void load(struct peer *p, const struct event *event)

@@ -77,6 +77,8 @@ const struct member *core_any_dead(const struct core *c, struct turn *t)
     return NULL;
 }
 
+#define RESTARTS_ABOVE_FROM 4 /* feature level of hosts that restart above such a verdict */
+
 int core_forget(const struct core *c, struct turn *t, const struct member *m, bool for_good,
                 const char *why)
 {
@@ -88,7 +90,9 @@ int core_forget(const struct core *c, struct turn *t, const struct member *m, bo
         .forgotten = true,
     };
     const struct row *held = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
-    uint64_t major = for_good ? STATE_MAJOR_MAX : m->incarnation;
+    /* A later verdict or withdrawal at its present incarnation must not replace this one. */
+    bool above = m->row && m->row->feature >= RESTARTS_ABOVE_FROM;
+    uint64_t major = for_good ? STATE_MAJOR_MAX : m->incarnation + above;
     if (held && held->version.major > major)
         major = held->version.major;
     struct buf value = {0};

@@ -238,6 +238,10 @@ void failure_quorum_hears(struct failure_quorum *j, struct turn *t)
         .withdrawn = true,
     };
     for (uint32_t i = 0; i < j->alone_n; i++) {
+        const struct member *m = members_get(j->core->members, &j->alone[i].id);
+
+        if (m && m->forgotten) /* an operator's verdict has replaced this host's */
+            continue;
         if (put(t, &j->alone[i].id, j->alone[i].incarnation, &row) == 0)
             j->core->counts.verdicts_withdrawn++;
     }

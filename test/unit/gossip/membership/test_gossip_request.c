@@ -191,6 +191,26 @@ static void of_two_with_a_name_the_dead_one_is_forgotten(void **unused)
     cluster_free(c);
 }
 
+/* It is acknowledged on one side of a partition, before the other side finds the host dead. */
+static void a_later_verdict_does_not_undo_a_forget(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(5);
+    struct ulid command, id = node_id(c, 4);
+
+    cluster_split(c, 2, true);
+    cluster_run(c, 10 * KITH_SEC);
+    assert_int_equal(ask_forget(c, 0, "n4", false, &command), WIRE_CHANGED);
+    cluster_run(c, KITH_SEC);
+    node_kill(c, 4);
+    cluster_run(c, 10 * KITH_SEC);
+    cluster_split(c, 2, false);
+    cluster_run(c, KITH_MIN);
+    for (size_t i = 0; i < 4; i++)
+        assert_null(state_get(node_state(c, i), TABLE_ID_MEMBER, ulid_bytes(&id)));
+    cluster_free(c);
+}
+
 /* A peer that had not heard of it yet took the row in, and passes it on. */
 static void a_row_of_a_revoked_node_is_dropped_whoever_passes_it_on(void **unused)
 {
@@ -298,6 +318,7 @@ int main(void)
         cmocka_unit_test(one_that_left_is_listed_only_when_all_are_asked_for),
         cmocka_unit_test(join_tries_an_address_until_it_answers),
         cmocka_unit_test(the_dead_may_be_forgotten_and_their_keys_revoked),
+        cmocka_unit_test(a_later_verdict_does_not_undo_a_forget),
         cmocka_unit_test(of_two_with_a_name_the_dead_one_is_forgotten),
         cmocka_unit_test(a_row_of_a_revoked_node_is_dropped_whoever_passes_it_on),
         cmocka_unit_test(nonsense_is_answered_with_what_is_wrong),
