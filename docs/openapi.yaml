@@ -1170,6 +1170,10 @@ paths:
         in: query
         description: from this byte on
         schema: {type: integer}
+      - name: timestamps
+        in: query
+        description: begin each line with its time; `offset` and `next` do not count these bytes
+        schema: {type: boolean}
       - name: tail
         in: query
         description: the last so many bytes (16384)
@@ -4692,6 +4696,7 @@ components:
               volumes: {type: array, items: {type: string}}
               waits: {type: string}
               failure: {type: string}
+              blocked: {type: string, description: why no host takes one of its replicas now}
             required: [name, service, state, ready, wanted, settled]
       required: [name, id, services, volumes]
     Secret:

@@ -38,6 +38,7 @@ endif
 programs += {'kith-run': {
     'sources': files(
         'kith-run/main.c',
+        '../runner/attach.c',
         '../runner/call.c',
         '../runner/check.c',
         '../runner/child.c',
@@ -149,6 +150,7 @@ kith_files = files(
     'kith/login/login.c',
     'kith/login/oidc.c',
     'kith/login/oidc_fetch.c',
+    'kith/log_merge.c',
     'kith/logs.c',
     'kith/lookup.c',
     'kith/member.c',

@@ -61,6 +61,7 @@ kith_daemon_sources = files(
     'probe/checkplan.c',
     'probe/checks.c',
     'supervise/execs.c',
+    'supervise/log_times.c',
     'supervise/discards.c',
     'supervise/procs.c',
     'supervise/procs_find.c',

@@ -2,6 +2,7 @@
 
 #include "base/capabilities.h"
 #include "os/logfmt.h"
+#include "runner/attach.h"
 #include "runner/child.h"
 #include "runner/devices.h"
 #include "runner/fetch.h"
@@ -43,6 +44,7 @@ struct start { /* what the steps of a start have in common */
     struct fetch_order order;
     struct container_network network;
     int listener, input, output; /* for the container */
+    int errors;                  /* -1: they go to `output` */
     char *why;
     size_t why_size;
 };
@@ -308,6 +310,18 @@ static int open_streams(struct start *s)
     return 0;
 }
 
+static int attach_streams(struct start *s)
+{
+    int fds[3];
+    s->box->attached = attach_await(s->box->dir, &s->order, fds, s->why, s->why_size);
+    if (s->box->attached < 0)
+        return CHILD_WRONG;
+    s->input = fds[0];
+    s->output = fds[1];
+    s->errors = fds[2];
+    return 0;
+}
+
 static void close_open(int fd)
 {
     if (fd >= 0)
@@ -364,7 +378,8 @@ static int run_runc(const struct start *s, pid_t *ret_pid)
                     (char *)dir,
                     s->id,
                     NULL};
-    int status = tool_wait(argv, (int[]){s->input, s->output, s->output, s->listener}, 4);
+    int status = tool_wait(
+        argv, (int[]){s->input, s->output, s->errors >= 0 ? s->errors : s->output, s->listener}, 4);
     if (status == TOOL_ABSENT) {
         snprintf(s->why, s->why_size, "this host cannot run containers: it has no runc");
         return CHILD_HOST;
@@ -378,7 +393,7 @@ static int run_runc(const struct start *s, pid_t *ret_pid)
 static int make(struct start *s)
 {
     const struct container_spec *spec = &s->intent->container;
-    int rc = open_streams(s);
+    int rc = spec->attached ? 0 : open_streams(s);
     if (rc == 0)
         rc = make_folder(s);
     if (rc == 0)
@@ -390,6 +405,8 @@ static int make(struct start *s)
         rc = write_config(s);
     if (rc == 0)
         rc = listen_for(s);
+    if (rc == 0 && spec->attached)
+        rc = attach_streams(s);
     if (rc == 0)
         rc = run_runc(s, &s->box->pid);
     network_close(&s->network);
@@ -416,6 +433,7 @@ int box_make(struct box *b, const char *dir, const struct run_intent *intent, in
                       .listener = -1,
                       .input = -1,
                       .output = -1,
+                      .errors = -1,
                       .why = why,
                       .why_size = why_size};
     umask(022);
@@ -428,7 +446,7 @@ int box_make(struct box *b, const char *dir, const struct run_intent *intent, in
     *name = '\0';
     s.id = name + 1;
     *strrchr(s.data, '/') = '\0';
-    b->control = b->input = b->output = -1;
+    b->control = b->input = b->output = b->attached = -1;
     b->direct = container_is_direct(&intent->container);
     s.order = (struct fetch_order){.store = arena_printf(&b->mem, "%s/images", s.data),
                                    .reference = images_reference(&intent->container, &b->mem),
@@ -442,7 +460,10 @@ int box_make(struct box *b, const char *dir, const struct run_intent *intent, in
     rc = make(&s);
     close_open(s.input);
     close_open(s.output);
+    close_open(s.errors);
     close_open(s.listener);
+    if (rc != 0 && b->attached >= 0)
+        rc = CHILD_WRONG; /* its input cannot be sent to another host again */
     if (rc != 0)
         box_end(b, NULL);
     return rc;
@@ -486,6 +507,8 @@ void box_end(struct box *b, int64_t *status)
         close_open(b->control);
         close_open(b->input);
         close_open(b->output);
+        if (b->attached >= 0)
+            attach_end(b->attached);
         close(b->image.lock_fd);
     }
     b->dir[0] = '\0';

@@ -25,6 +25,7 @@ struct box {
     bool direct;        /* the program replaces kith-init */
     int input;          /* holds its standard input open; -1: it is not */
     int output;         /* what is printed in it */
+    int attached;       /* to the session that has its standard streams; -1: there is none */
     struct image image;
     struct files *files;               /* given: what it finds in its own */
     const struct run_secrets *secrets; /* given */

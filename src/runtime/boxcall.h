@@ -24,6 +24,7 @@
 #define BOXCALL_FD     3
 #define BOXCALL_MAX    65536
 #define BOXCALL_DIRECT "direct"
+#define BOXCALL_ATTACH "attach" /* a directory in the container's: runner/attach.h */
 
 enum boxcall {
     BOXCALL_SET = 's',

@@ -2,6 +2,7 @@
 
 #include "network/network_range.h"
 #include "os/procfs.h"
+#include "runtime/boxcall.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
 #include "runtime/runsecrets.h"
@@ -134,4 +135,17 @@ bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_arg
     *ret_argv = argv;
     *ret_env = arena_alloc(mem, sizeof **ret_env);
     return true;
+}
+
+bool exec_plan_attach(const struct exec_plan *p, char ***ret_argv, char ***ret_env,
+                      struct arena *mem)
+{
+    char **argv = arena_array(mem, 5, sizeof *argv);
+    argv[0] = arena_printf(mem, "%s", p->kith_run);
+    argv[1] = arena_printf(mem, "call");
+    argv[2] = arena_printf(mem, "%s/boxes/%s/" BOXCALL_ATTACH, p->data, ulid_text(&p->instance).s);
+    argv[3] = arena_printf(mem, "-"); /* no program is run */
+    *ret_argv = argv;
+    *ret_env = arena_alloc(mem, sizeof **ret_env);
+    return access(arena_printf(mem, "%s/control", argv[2]), F_OK) == 0;
 }

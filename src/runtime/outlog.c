@@ -11,16 +11,10 @@
 
 #define NAME_FORMAT "out-%020llu"
 #define NAME_LEN    24
-/* Times are kept when a second and so many bytes, or ten seconds, have passed since the last one. */
+/* Without the beginning of a line, times are kept when a second and so many bytes, or ten seconds, have passed since the last one. */
 #define TIME_APART_MS 1000
 #define TIME_LONG_MS  10000
 #define TIME_BYTES    16
-
-/* What stands from `offset` on was written at `wall_ms` or later. */
-struct moment {
-    uint64_t offset;
-    int64_t wall_ms;
-};
 
 struct segment {
     uint64_t offset, len;
@@ -41,7 +35,9 @@ struct outlog {
     int times_fd;
     bool timeless;
     uint64_t begin; /* of the current file */
-    struct moment last;
+    uint64_t times_bytes;
+    bool mid_line;
+    struct outlog_moment last;
 };
 
 static void segment_name(char name[NAME_LEN + 1], uint64_t offset)
@@ -108,7 +104,8 @@ static bool open_segment(struct outlog *o)
     o->times_fd = -1;
     o->timeless = false;
     o->begin = o->end;
-    o->last = (struct moment){0};
+    o->times_bytes = 0;
+    o->last = (struct outlog_moment){0};
     o->fd = fd;
     o->used_bytes = 0;
     return true;
@@ -175,13 +172,15 @@ void outlog_close(struct outlog *o)
     errno = why;
 }
 
-static void keep_time(struct outlog *o, int64_t wall_ms)
+static void keep_time(struct outlog *o, int64_t wall_ms, bool begins_line)
 {
     int64_t passed_ms = wall_ms - o->last.wall_ms;
     bool far = o->end - o->last.offset >= TIME_BYTES || passed_ms >= TIME_LONG_MS;
-    if (o->timeless || (passed_ms >= 0 && (passed_ms < TIME_APART_MS || !far)))
+    bool exact = begins_line && passed_ms > 0 && o->times_bytes < o->file_bytes;
+    if (o->timeless || (!exact && passed_ms >= 0 && (passed_ms < TIME_APART_MS || !far)))
         return;
-    o->last = (struct moment){.offset = o->end, .wall_ms = wall_ms};
+    o->times_bytes += sizeof o->last;
+    o->last = (struct outlog_moment){.offset = o->end, .wall_ms = wall_ms};
     if (o->times_fd < 0)
         open_times(o);
     if (o->times_fd < 0 || write(o->times_fd, &o->last, sizeof o->last) != sizeof o->last)
@@ -194,7 +193,7 @@ void outlog_write(struct outlog *o, const void *data, size_t len, int64_t wall_m
     while (len > 0) {
         if (o->used_bytes >= o->file_bytes && open_segment(o))
             (void)drop_oldest(o->dir_fd, o->files);
-        keep_time(o, wall_ms);
+        keep_time(o, wall_ms, !o->mid_line || memchr(p, '\n', len - 1) != NULL);
         size_t part = len;
         if (o->used_bytes < o->file_bytes && part > o->file_bytes - o->used_bytes)
             part = (size_t)(o->file_bytes - o->used_bytes);
@@ -203,6 +202,7 @@ void outlog_write(struct outlog *o, const void *data, size_t len, int64_t wall_m
             continue;
         if (wrote <= 0)
             return;
+        o->mid_line = p[wrote - 1] != '\n';
         p += wrote;
         len -= (size_t)wrote;
         o->used_bytes += (uint64_t)wrote;
@@ -243,15 +243,41 @@ static void read_from(int dir_fd, const struct segments *s, uint64_t from, struc
     }
 }
 
+/* NULL: it has none. */
+static FILE *open_moments(int dir_fd, uint64_t segment)
+{
+    char name[NAME_LEN + 1];
+    times_name(name, segment);
+    int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    return fd < 0 ? NULL : fdopen(fd, "r");
+}
+
+void outlog_moments(const char *dir, uint64_t from, uint64_t to, struct buf *out)
+{
+    int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir_fd < 0)
+        return;
+    struct segments s = list(dir_fd);
+    for (size_t i = 0; i < s.count; i++) {
+        const struct segment *g = &s.items[i];
+        struct outlog_moment m;
+        FILE *file =
+            g->offset < to && g->offset + g->len > from ? open_moments(dir_fd, g->offset) : NULL;
+        while (file != NULL && fread(&m, sizeof m, 1, file) == 1)
+            buf_append(out, &m, sizeof m);
+        if (file != NULL)
+            fclose(file);
+    }
+    mem_free(s.items);
+    close(dir_fd);
+}
+
 /* The last moment of a file that is not after `wall_ms`. False: all of them are, or it has none. */
 static bool last_before(int dir_fd, uint64_t segment, int64_t wall_ms, uint64_t *ret_offset)
 {
-    char name[NAME_LEN + 1];
-    struct moment m;
+    struct outlog_moment m;
     bool found = false;
-    times_name(name, segment);
-    int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+    FILE *file = open_moments(dir_fd, segment);
     while (file != NULL && fread(&m, sizeof m, 1, file) == 1) {
         if (m.wall_ms > wall_ms)
             continue;

@@ -5,8 +5,8 @@
  * of the file's first byte in everything the instance ever wrote. So a place in the output is one
  * number that stays right when files are rotated away, and over restarts.
  *
- * Beside each stands `at-OFFSET`: from which place on it was written when, a pair of numbers for each second in which
- * something was written, or for each ten of them where that is little.
+ * Beside each stands `at-OFFSET`: from which place on it was written when. It has an entry for each millisecond in
+ * which a line began. Once it is as large as a full output file, it gets at most one entry a second.
  *
  * kith-run writes, kithd reads, at the same time and without locks: files are only appended to and
  * removed whole. Bounded: when one file is full the next begins, and the oldest go.
@@ -43,6 +43,15 @@ struct outlog_from {
  */
 int outlog_read(const char *dir, const struct outlog_from *from, struct buf *out,
                 uint64_t *ret_offset, uint64_t *ret_next);
+
+/* What stands from `offset` on was written at `wall_ms` or later. */
+struct outlog_moment {
+    uint64_t offset;
+    int64_t wall_ms;
+};
+
+/* Appends the moments of the files that have output in [from, to), in order, as an array. */
+void outlog_moments(const char *dir, uint64_t from, uint64_t to, struct buf *out);
 
 /* The place from which on there is all that was written at `wall_ms` or later, and little else. */
 uint64_t outlog_since(const char *dir, int64_t wall_ms);

@@ -37,6 +37,7 @@ static const struct column stack_service_items[] = {
     {.name = "volumes", .title = "VOLUMES", .field = "volumes", .wide = true},
     {.name = "waits", .title = "WAITS FOR", .field = "waits", .wide = true},
     {.name = "failure", .title = "FAILURE", .field = "failure", .wide = true},
+    {.name = "blocked", .field = "blocked"},
 };
 COLUMNS(stack_service, stack_service);
 

@@ -321,5 +321,6 @@ void native_logs(struct exchange *x)
     if (!number(x, "offset", UINT64_MAX, &request.offset) || !number(x, "tail", UINT32_MAX, &tail))
         return;
     request.tail_bytes = (uint32_t)tail;
+    request.timestamps = target_flag(&x->target, "timestamps");
     native_ask(x, WIRE_GET_LOGS, &request, show_log);
 }

@@ -13,11 +13,16 @@
 #define CRASH_LOOP_EXITS                                                                           \
     9 /* a dependency may come up meanwhile, and an update is rolled back earlier (TRIAL_EXITS) */
 #define LOG_LINES 20
+/* Long enough for another host to be tried, and for a stopping instance to free its resources. */
+#define BLOCKED_US (10 * KITH_SEC)
 
 struct watched {
     struct buf line;      /* the last one that was printed */
     struct ulid instance; /* and how often it had exited when it was first seen */
     uint32_t exits;
+    uint32_t ready;
+    kith_time seen_us,
+        blocked_us; /* when it was last examined; the time without a host since `ready` rose */
 };
 
 struct waiting {
@@ -60,6 +65,30 @@ static bool is_crash_looping(struct watched *w, const struct stack_service *s)
     return s->exits >= w->exits + CRASH_LOOP_EXITS;
 }
 
+/* The times add up, because a refused slot is placed again every few seconds. `excused`: room may be about to be
+ * freed. */
+static bool stays_blocked(struct watched *w, const struct stack_service *s, bool excused)
+{
+    kith_time now_us = ask_now();
+
+    if (s->ready > w->ready || excused)
+        w->blocked_us = 0;
+    else if (s->blocked.len && w->seen_us)
+        w->blocked_us += kith_time_min(now_us - w->seen_us, KITH_SEC);
+    w->ready = s->ready > w->ready ? s->ready : w->ready;
+    w->seen_us = now_us;
+    return s->blocked.len && w->blocked_us >= BLOCKED_US;
+}
+
+static bool is_removing(const struct stack_info *stack)
+{
+    for (uint32_t i = 0; i < stack->services_n; i++) {
+        if (bytes_equal_str(stack->services[i].state, "removing"))
+            return true;
+    }
+    return false;
+}
+
 static int fail(struct kith *k, const struct stack_service *s, const char *what, struct bytes why)
 {
     if (!ulid_is_zero(&s->instance)) {
@@ -83,6 +112,8 @@ static const struct stack_service *find(const struct stack_info *stack, struct b
 static int examine(struct kith *k, const struct waiting *w, const struct stack_info *stack,
                    const struct stack_service **ret_open)
 {
+    bool removing = is_removing(stack);
+
     *ret_open = NULL;
     for (uint32_t i = 0; i < w->count; i++) {
         const struct stack_service *s = find(stack, w->specs[i].name);
@@ -94,6 +125,10 @@ static int examine(struct kith *k, const struct waiting *w, const struct stack_i
             return fail(k, s, "", s->failure);
         if (is_crash_looping(&w->watched[i], s))
             return fail(k, s, "keeps exiting: ", s->waits);
+        if (stays_blocked(&w->watched[i], s, removing))
+            return kith_failed(BYTES_FMT " cannot start: " BYTES_FMT "; see `kith why " BYTES_FMT
+                                         "`",
+                               BYTES_ARG(s->name), BYTES_ARG(s->blocked), BYTES_ARG(s->service));
         report(&w->watched[i], s);
         /* Of several, one without dependencies is more likely the cause. */
         if (!s->settled && (!*ret_open || !w->specs[i].depends_on_n))

@@ -16,10 +16,11 @@
 
 /* How long the peer may wait for output, while there may be input that it is to have at once: the longer nothing was
  * typed, the longer. */
-#define WAIT_SHORT_MS 10u
-#define WAIT_TYPED_MS 100u
-#define WAIT_LONG_MS  5000u
-#define PATIENCE_US   (20 * KITH_SEC) /* with a peer that does not answer */
+#define WAIT_SHORT_MS   10u
+#define WAIT_TYPED_MS   100u
+#define WAIT_LONG_MS    5000u
+#define ATTACH_PAUSE_US 50000
+#define PATIENCE_US     (20 * KITH_SEC) /* with a peer that does not answer */
 
 static volatile sig_atomic_t interrupted;
 
@@ -36,6 +37,7 @@ struct conversation {
     int in_fd, out_fd;
     bool terminal;
     uint32_t wait_ms;
+    bool flows; /* the last input was taken, so more can be sent at once */
 };
 
 /* ---- the terminal ---- */
@@ -58,14 +60,19 @@ static void look_at_size(struct conversation *c)
     c->question.columns = size.ws_col ? size.ws_col : 80;
 }
 
+static void find_terminal(struct conversation *c)
+{
+    c->terminal =
+        isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && tcgetattr(STDIN_FILENO, &before) == 0;
+    look_at_size(c);
+}
+
 /* Every key is the program's, Ctrl-C too. */
 static void enter_terminal(struct conversation *c)
 {
     struct termios raw;
 
-    c->terminal =
-        isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && tcgetattr(STDIN_FILENO, &before) == 0;
-    look_at_size(c);
+    find_terminal(c);
     if (!c->terminal)
         return;
     raw = before;
@@ -148,6 +155,8 @@ static bool go_on(struct conversation *c, int *ret_status)
     read_input(c);
     c->question.end = interrupted != 0;
     c->question.wait_ms = c->question.input_ends && !c->input_len ? WAIT_LONG_MS : c->wait_ms;
+    if (c->flows && c->input_len == sizeof(c->input))
+        c->question.wait_ms = 0;
     const struct exec_said *said = ask_on(c, ret_status);
 
     if (!said)
@@ -155,6 +164,7 @@ static bool go_on(struct conversation *c, int *ret_status)
     c->question.argv_n = 0;
     c->question.connect = 0;
     drop_input(c, said->input_taken);
+    c->flows = !c->input_len;
     c->question.output_from += said->output.len;
     c->question.errors_from += said->errors.len;
     c->wait_ms = said->output.len || said->errors.len ? WAIT_SHORT_MS : c->wait_ms * 2;
@@ -198,6 +208,46 @@ int kith_exec(struct kith *k)
         ;
     if (c->terminal)
         leave_terminal();
+    mem_free(c);
+    return status;
+}
+
+/* Input is read only afterwards, and output of this answer comes again with the next. */
+static bool try_attach(struct conversation *c)
+{
+    arena_reset(&c->k->mem);
+    struct ask a = ask_once(c->k, WIRE_EXEC, &c->question, ASK_TIMEOUT_MS);
+
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_EXEC_SAID;
+}
+
+int exec_attach(struct kith *k, const char *instance, exec_waiting *waiting, void *arg)
+{
+    struct conversation *c = mem_alloc(sizeof(*c));
+    int status = KITH_DONE;
+
+    *c = (struct conversation){.k = k, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
+    c->question =
+        (struct exec){.instance = bytes_str(instance), .session = ask_fresh_id(), .attach = true};
+    signal(SIGINT, on_interrupt);
+    signal(SIGTERM, on_interrupt);
+    signal(SIGHUP, on_interrupt);
+    find_terminal(c);
+    while (status == KITH_DONE && !try_attach(c)) {
+        usleep(ATTACH_PAUSE_US);
+        status = interrupted ? 128 + interrupted : waiting(k, arg);
+    }
+    c->question.attach = false;
+    if (status == KITH_DONE) {
+        enter_terminal(c);
+        while (go_on(c, &status))
+            ;
+        if (c->terminal)
+            leave_terminal();
+    }
+    signal(SIGINT, SIG_DFL);
+    signal(SIGTERM, SIG_DFL);
+    signal(SIGHUP, SIG_DFL);
     mem_free(c);
     return status;
 }

@@ -8,4 +8,12 @@
 int exec_piped(struct kith *k, const char *instance, const char *const argv[], int in_fd,
                int out_fd);
 
+/* Returns KITH_DONE to go on waiting for the container. */
+typedef int exec_waiting(struct kith *k, void *arg);
+
+/* Gives a container that waits for them this standard input and output, or this terminal, until it has ended. Returns
+ * KITH_DONE then; else what `waiting` returned, a failure that was reported, or 128 and the signal that interrupted
+ * it. It resets k->mem. */
+int exec_attach(struct kith *k, const char *instance, exec_waiting *waiting, void *arg);
+
 #endif

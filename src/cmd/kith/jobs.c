@@ -1,5 +1,6 @@
 /* The verbs about jobs: jobs and run. */
 #include "cmd/kith/ask.h"
+#include "cmd/kith/exec.h"
 #include "cmd/kith/files.h"
 #include "cmd/kith/logs.h"
 #include "cmd/kith/one_off.h"
@@ -25,7 +26,8 @@ int kith_jobs(struct kith *k)
 struct run {
     struct bytes service;
     struct ulid_text id;
-    uint64_t next; /* of its output */
+    uint64_t next;      /* of its output */
+    kith_time until_us; /* for the start of a one-off container */
 };
 
 /* Prints what has been written since. False: there is no more for now. */
@@ -77,15 +79,46 @@ static int end_as(const struct job_info *j)
     return (int)(j->exit_status < 0 ? SIGNALLED - j->exit_status : j->exit_status);
 }
 
+static kith_time start_deadline(const struct kith *k)
+{
+    return ask_now() + ask_timeout_ms(k, START_TIMEOUT_MS) * KITH_MS;
+}
+
+static bool is_over(const struct job_info *j)
+{
+    return j && (j->ended_ms || j->lost || strcmp(job_result(j), "stopped") == 0);
+}
+
+static int not_begun(const struct run *r)
+{
+    return kith_failed("it has not begun yet: `kith jobs " BYTES_FMT "` and `kith why " BYTES_FMT
+                       "` say more",
+                       BYTES_ARG(r->service), BYTES_ARG(r->service));
+}
+
+/* The job of a one-off container is about to be removed, so its reason is printed now. */
+static int await_container(struct kith *k, void *arg)
+{
+    const struct run *r = arg;
+    const struct job_info *j = look(k, r);
+
+    if (is_over(j))
+        return j->exit_status ? end_as(j) : kith_failed("it ended without its input");
+    if (ask_now() < r->until_us)
+        return KITH_DONE;
+    return kith_failed("the container has not started within --timeout: " BYTES_FMT,
+                       BYTES_ARG(j ? j->reason : bytes_str("no host has taken it")));
+}
+
 static int follow(struct kith *k, struct run *r)
 {
-    kith_time until_us = ask_now() + ask_timeout_ms(k, START_TIMEOUT_MS) * KITH_MS;
+    kith_time until_us = start_deadline(k);
     int status = KITH_DONE;
 
     while (status == KITH_DONE) {
         arena_reset(&k->mem);
         const struct job_info *j = look(k, r);
-        bool over = j && (j->ended_ms || j->lost || strcmp(job_result(j), "stopped") == 0);
+        bool over = is_over(j);
         struct job_info last = over ? *j : (struct job_info){0};
         struct buf reason = {0};
 
@@ -97,9 +130,7 @@ static int follow(struct kith *k, struct run *r)
         if (over && status == KITH_DONE)
             status = end_as(&last);
         else if (!(j && j->started_ms) && ask_now() >= until_us)
-            status = kith_failed("it has not begun yet: `kith jobs " BYTES_FMT
-                                 "` and `kith why " BYTES_FMT "` say more",
-                                 BYTES_ARG(r->service), BYTES_ARG(r->service));
+            status = not_begun(r);
         buf_deinit(&reason);
         if (over)
             return status;
@@ -155,7 +186,10 @@ int kith_run(struct kith *k)
 
     if (begun) {
         r.id = ulid_text(&begun->id);
-        status = follow(k, &r);
+        r.until_us = start_deadline(k);
+        status = one_off ? exec_attach(k, r.id.s, await_container, &r) : KITH_DONE;
+        if (status == KITH_DONE)
+            status = follow(k, &r);
     }
     if (created)
         one_off_remove(k, r.service);

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/log_merge.h"
 #include "cmd/kith/stacks.h"
 #include "view/safe.h"
 #include "wire/frame.h"
@@ -24,6 +25,8 @@ struct source {
     uint64_t next;    /* where to read on */
     struct buf begun; /* a line that has no end yet */
     bool lost;        /* its output cannot be had now, which was said */
+    bool named;       /* by a word that is no service */
+    bool warned;      /* that its host cannot add timestamps */
 };
 
 struct sources {
@@ -32,7 +35,8 @@ struct sources {
     const char *const *services; /* whose instances they are */
     uint32_t services_n;         /* 0: it is one that was named itself */
     kith_time looked_us;
-    bool found; /* when last looked for, the peer knew the service */
+    bool found;   /* when last looked for, the peer knew the service */
+    bool unknown; /* a word names neither a service nor an instance */
 };
 
 /* ---- printing ---- */
@@ -114,12 +118,17 @@ static int64_t read_some(struct kith *k, struct source *s, struct get_logs reque
     int status;
 
     request.instance = bytes_str(s->name);
+    request.timestamps = args_has(&k->args, FLAG_TIMESTAMPS);
     const struct logs *answer =
         s->lost ? ask_quietly(k, &request) : ask(k, WIRE_GET_LOGS, &request, WIRE_LOGS, &status);
 
     s->lost = !answer;
     if (!answer)
         return -1;
+    if (request.timestamps && !answer->timestamps && answer->data.len && !s->warned) {
+        kith_tell("warning: the host of %s runs a release without timestamps: upgrade it", s->name);
+        s->warned = true;
+    }
     if (strlen(s->name) != ULID_TEXT_LEN) { /* a name may mean another instance next time */
         struct ulid_text id = ulid_text(&answer->instance);
 
@@ -145,6 +154,7 @@ static void read_first(struct kith *k, struct source *s, bool whole)
     const struct args *a = &k->args;
     uint64_t lines = args_has(a, FLAG_LIMIT) ? (uint64_t)a->number[FLAG_LIMIT] : UINT64_MAX;
     uint64_t offset = 0;
+    bool stamped = args_has(a, FLAG_TIMESTAMPS);
     struct get_logs request = {.tail_bytes = (uint32_t)a->number[FLAG_TAIL]};
     struct buf text = {0};
 
@@ -154,7 +164,8 @@ static void read_first(struct kith *k, struct source *s, bool whole)
         request.since_ms = SINCE_ANY;
     else if (args_has(a, FLAG_LIMIT) && !args_has(a, FLAG_TAIL))
         request.tail_bytes = READ_MAX;
-    if (read_some(k, s, request, &text, &offset) > 0 && request.since_ms)
+    /* Timestamps take room in an answer, so it may end before the output does. */
+    if (read_some(k, s, request, &text, &offset) > 0 && (request.since_ms || stamped))
         read_rest(k, s, &text);
     if (lines != UINT64_MAX && !request.since_ms && !args_has(a, FLAG_TAIL) && offset > 0 &&
         count_lines(buf_bytes(&text)) < lines && !s->lost) { /* they are long */
@@ -165,7 +176,7 @@ static void read_first(struct kith *k, struct source *s, bool whole)
     }
     struct bytes shown = last_lines(buf_bytes(&text), lines);
 
-    if (*s->label && offset > 0 && !request.since_ms && shown.len == text.len)
+    if ((*s->label || stamped) && offset > 0 && !request.since_ms && shown.len == text.len)
         shown = behind_line(shown); /* it began in the middle of one */
     put_lines(k, s, shown);
     buf_deinit(&text);
@@ -285,16 +296,24 @@ static int follow(struct kith *k, struct sources *s)
 
 static int show(struct kith *k, struct sources *s)
 {
+    bool merges = s->count > 1 && args_has(&k->args, FLAG_TIMESTAMPS);
+    struct log_merge merge = {0};
     int status = KITH_DONE;
 
     for (size_t i = 0; i < s->count && status == KITH_DONE; i++) {
         struct source *one = &s->items[i];
 
         read_first(k, one, /* whole= */ false);
+        s->unknown |= one->named && one->lost;
+        if (merges)
+            log_merge_take(&merge, &k->out, strlen(one->label));
         status = kith_print(k);
         if (one->next == 0 && !one->lost && *one->waits)
             fprintf(stderr, "kith: %s has printed nothing: %s\n", one->name, one->waits);
     }
+    log_merge_finish(&merge, &k->out);
+    if (status == KITH_DONE)
+        status = kith_print(k);
     if (status == KITH_DONE && args_has(&k->args, FLAG_FOLLOW))
         status = follow(k, s);
     for (size_t i = 0; i < s->count && status == KITH_DONE; i++) {
@@ -303,7 +322,7 @@ static int show(struct kith *k, struct sources *s)
             status = kith_print(k);
         }
     }
-    return status == KITH_DONE && all_lost(s) ? KITH_FAILED : status;
+    return status == KITH_DONE && (s->unknown || all_lost(s)) ? KITH_FAILED : status;
 }
 
 /* The words, or without any the services of the chosen stack. */
@@ -338,7 +357,7 @@ int kith_logs(struct kith *k)
         if (find(k, &s, name, /* all= */ false) ||
             (s.found && find(k, &s, name, /* all= */ true)) || (s.found && s.services_n > 1))
             continue;
-        add(&s, name); /* an instance, or nothing: the peer says so */
+        add(&s, name)->named = true; /* an instance, or nothing: the peer says so */
         s.services_n -= s.services_n == 1;
     }
     if (status == KITH_DONE)

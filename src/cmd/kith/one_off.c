@@ -33,6 +33,7 @@ static struct service_spec job_like(const struct service_spec *of, struct arena 
                                id.b[13], id.b[14], id.b[15]));
     spec.name = stack_full_name(mem, spec.stack.name, spec.stack.service);
     spec.container = of->container;
+    spec.container.attached = true;
     spec.sealed = of->sealed;
     spec.user = of->user;
     spec.stop = of->stop;

@@ -20,11 +20,18 @@ static bool is_one_of(const struct kith *k, const char *verbs)
     return false;
 }
 
+/* For these, -p names a stack that need not exist, and no word is a service. */
+static bool is_about_stack(const struct kith *k)
+{
+    return (k->verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)) ||
+           is_one_of(k, " volume create volume import import compose ");
+}
+
 /* How many of the first words name services. */
 static int count_names(const struct kith *k)
 {
-    if (!k->verb || !(k->verb->flags & FLAG_BIT(FLAG_STACK)) ||
-        (k->verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)) || !k->args.words_n)
+    if (!k->verb || !(k->verb->flags & FLAG_BIT(FLAG_STACK)) || is_about_stack(k) ||
+        !k->args.words_n)
         return 0;
     return is_one_of(k, " logs restart rm start stop ") ? k->args.words_n : 1;
 }
@@ -92,8 +99,8 @@ int short_names_resolve(struct kith *k, struct arena *mem)
     bool changes =
         count_names(k) && is_one_of(k, " exec move restart rm rollback run scale start stop ");
 
-    if (!count_names(k) && args_has(&k->args, FLAG_STACK) &&
-        !(k->verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)) && !is_one_of(k, " logs "))
+    if (!count_names(k) && args_has(&k->args, FLAG_STACK) && !is_about_stack(k) &&
+        !is_one_of(k, " logs "))
         return kith_usage(k,
                           "-p needs the name of a service; `kith ps` and `kith down` take a stack");
     if (!count_names(k))

@@ -110,7 +110,7 @@ static const struct verb verbs[] = {
      "The exit status is the job's, or 128 and the signal that ended it. It runs on the host that has most room, and goes on\n"
      "when this is interrupted. The service of a FILE is applied first; one that says nothing of its times runs when it is asked\n"
      "for. --timeout is for its start. With a COMMAND it runs a one-off container with the settings of a stack's SERVICE,\n"
-     "without standard input, and removes it afterwards.\n",
+     "with this standard input and output, or this terminal. That container is removed when it exits or kith is interrupted.\n",
      kith_run},
     {"scale backtest", "NAME|FILE", 1, 1, F(SINCE) | F(ACK) | F(WAIT),
      "what `scale:` would have done with the work of the last days",
@@ -337,11 +337,12 @@ static const struct verb verbs[] = {
      kith_exposure},
     {"events", "", 0, 0, F(FOLLOW) | F(LIMIT), "what this peer saw happen", NULL, kith_events},
     {"logs", "[SERVICE[/SLOT]... | INSTANCE]", 0, ARGS_WORDS_MAX,
-     F(STACK) | F(FOLLOW) | F(LIMIT) | F(SINCE) | F(TAIL), "what instances printed",
+     F(STACK) | F(FOLLOW) | F(LIMIT) | F(SINCE) | F(TAIL) | F(TIMESTAMPS), "what instances printed",
      "Of a service with several, each line begins with the host and the slot that it is from; --follow goes on with those\n"
      "that are started later. An instance is given by its id, or a beginning of that which is unique. -n counts lines.\n"
      "--since goes back for as long as output is kept, and may begin some seconds early.\n"
-     "Without a name it shows all services of the stack of -p or of the working directory.\n",
+     "Without a name it shows all services of the stack of -p or of the working directory. With -t, the lines of\n"
+     "several instances are ordered by time.\n",
      kith_logs},
     {"exec", "SERVICE[/SLOT] | INSTANCE -- PROGRAM [ARG...]", 2, ARGS_WORDS_MAX, F(STACK),
      "run a program where an instance runs",

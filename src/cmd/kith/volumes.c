@@ -3,6 +3,7 @@
 #include "base/volume_names.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/program.h"
+#include "cmd/kith/stacks.h"
 #include "cmd/kith/upload.h"
 
 #include <limits.h>
@@ -17,11 +18,19 @@ static struct bytes optional(const char *text)
     return bytes_str(text ? text : "");
 }
 
+/* A stack can own volumes before its first deploy, so only an empty list needs the stack to exist. */
 int kith_volumes(struct kith *k)
 {
-    return ask_and_show(k, WIRE_GET_VOLUMES,
-                        &(struct get_volumes){.stack = optional(kith_word(k, 0))}, WIRE_VOLUME_LIST,
-                        VIEW_LIST);
+    const char *stack = kith_word(k, 0);
+    int status = KITH_DONE;
+    const struct volume_list *list =
+        ask(k, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = optional(stack)}, WIRE_VOLUME_LIST,
+            &status);
+
+    if (!list || (stack && !list->volumes_n && !stacks_require(k, stack, &status)))
+        return status;
+    (void)view_answer(&k->out, WIRE_VOLUME_LIST, list, kith_style(k, VIEW_LIST));
+    return kith_print(k);
 }
 
 static int check_name(const struct kith *k, const char *name)

@@ -4,6 +4,7 @@
 #include "control/catalog/service_status.h"
 #include "control/control_internal.h"
 #include "control/network/attachment.h"
+#include "control/stacks/stack_rows.h"
 
 static const struct network_use *find(const struct network_attachment *a, struct bytes name)
 {
@@ -12,6 +13,19 @@ static const struct network_use *find(const struct network_attachment *a, struct
             return &a->networks[k];
     }
     return NULL;
+}
+
+/* The name of a network is protected even while no service is on it, so that nobody can join it before its stack is
+ * deployed. join_needs() covers the services that are on it, which may be of several stacks or of none. */
+static void name_needs(struct needs *n, struct bytes stack, struct bytes name)
+{
+    struct bytes owner = stack_owner(n->turn->state, STACK_NETWORK, name, &n->mem);
+    const char *own = arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(stack));
+
+    if (owner.len && !bytes_equal(owner, stack))
+        NEED(RUN, STACK, owner);
+    else if (!owner.len && stack.len && !bytes_starts(name, bytes_str(own)))
+        NEED_ALL(RUN, SERVICE); /* any service may be using it */
 }
 
 /* The owners of a network are the services that list it without `external`. One that has only external users belongs
@@ -44,6 +58,8 @@ void needs_network(struct needs *n, const struct service_spec *spec)
 {
     const struct catalog *c = &n->control->context.catalog;
 
+    for (uint32_t k = 0; k < spec->network.networks_n; k++)
+        name_needs(n, spec->stack.name, spec->network.networks[k].name);
     if (spec->network.mode == NETWORK_MODE_SERVICE) {
         const struct service *owner = catalog_find(c, spec->network.service);
 

@@ -116,7 +116,7 @@ static void volume_needs(struct needs *n, struct bytes name, struct bytes own_st
 {
     const struct volume *v = volumes_find(&n->control->context.catalog.volumes, name);
     struct bytes owner =
-        v && v->stack.len ? v->stack : stack_owner(n->turn->state, STACK_VOLUME, name, &n->mem);
+        stack_volume_owner(&n->control->context.catalog, n->turn->state, name, &n->mem);
     struct bytes prefix = bytes_str(arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(own_stack)));
 
     if (owner.len)
@@ -173,18 +173,6 @@ static bool value_needs(void *arg, const struct spec_value *value)
     return true;
 }
 
-/* To use a network of another stack, the caller needs that stack's grant. */
-static void network_needs(struct needs *n, const struct service_spec *spec, struct bytes name)
-{
-    struct bytes owner = stack_owner(n->turn->state, STACK_NETWORK, name, &n->mem);
-    const char *own = arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(spec->stack.name));
-
-    if (owner.len && !bytes_equal(owner, spec->stack.name))
-        NEED(RUN, STACK, owner);
-    else if (!owner.len && spec->stack.name.len && !bytes_starts(name, bytes_str(own)))
-        NEED_ALL(RUN, SERVICE); /* any service may be using it */
-}
-
 static void stack_needs(struct needs *n, const struct service_spec *spec)
 {
     struct access_object service = authority_one(OBJECT_KIND_SERVICE, spec->name);
@@ -200,11 +188,6 @@ static void stack_needs(struct needs *n, const struct service_spec *spec)
 
     if (!spec->stack.name.len || denied || catalog_find(&n->control->context.catalog, spec->name))
         needs_add(n, ACCESS_RIGHT_RUN, service);
-    for (uint32_t k = 0; k < spec->network.networks_n; k++)
-        network_needs(n, spec, spec->network.networks[k].name);
-    if (spec->network.service.len &&
-        catalog_find(&n->control->context.catalog, spec->network.service))
-        NEED(RUN, SERVICE, spec->network.service);
 }
 
 /* A service gets no access that the caller who applies it lacks. */

@@ -77,7 +77,7 @@ static bool may_use_volumes(const struct preparation *p, const struct service_sp
 
         if (m->kind != MOUNT_KIND_VOLUME || m->must_exist)
             continue;
-        struct bytes owner = stack_owner(p->t->state, STACK_VOLUME, m->volume, p->mem);
+        struct bytes owner = stack_volume_owner(&p->c->catalog, p->t->state, m->volume, p->mem);
 
         if (owner.len && !bytes_equal(owner, spec->stack.name))
             return refuse(p, spec->name,

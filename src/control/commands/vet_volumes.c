@@ -38,11 +38,6 @@ static bool vet_mounts(const struct catalog *c, const struct service_spec *spec,
                        BYTES_ARG(m->volume), BYTES_ARG(m->volume));
         else if (!v && c->volumes.count + ++*new_n > VOLUMES_MAX)
             buf_printf(why, "a cluster has at most %u volumes: remove some", VOLUMES_MAX);
-        else if (v && v->stack.len && !m->must_exist && !bytes_equal(v->stack, spec->stack.name))
-            buf_printf(why,
-                       "the volume " BYTES_FMT " belongs to the stack " BYTES_FMT
-                       ": declare it as external to share it",
-                       BYTES_ARG(v->name), BYTES_ARG(v->stack));
         else if (v && !ulid_equal(volume_destination(v), volume_destination(first)))
             buf_printf(why,
                        "it mounts " BYTES_FMT " on " BYTES_FMT " and " BYTES_FMT " on " BYTES_FMT

@@ -8,6 +8,8 @@
 #include "control/placement/vacancy.h"
 #include "wire/text.h"
 
+#include <string.h>
+
 #define TRIAL_AGAIN (10 * KITH_SEC) /* a member does not know the table yet */
 
 void trials_deinit(struct trials *all)
@@ -72,10 +74,13 @@ static void go_back(struct context *c, struct turn *t, const struct service *s,
                     const struct instance *i)
 {
     struct arena mem = {0};
-    const char *why = arena_printf(&mem, "on " BYTES_FMT ": " BYTES_FMT,
-                                   BYTES_ARG(node_name(&c->catalog, instance_node(i))),
-                                   BYTES_ARG(instance_says(i, &mem)->reason));
+    char *why = arena_printf(&mem, "on " BYTES_FMT ": " BYTES_FMT,
+                             BYTES_ARG(node_name(&c->catalog, instance_node(i))),
+                             BYTES_ARG(instance_says(i, &mem)->reason));
+    char *restart = strstr(why, TRIAL_RESTART_TEXT);
 
+    if (restart)
+        *restart = '\0';
     decide(c, t, s,
            (struct version_row){.bad = true,
                                 .why = bytes_str(why),

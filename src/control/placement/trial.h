@@ -32,6 +32,9 @@
 #define TRIAL_EXITS 7u /* about 10 s with the backoff of Compose services */
 #define TRIALS_MAX  1024u
 
+/* Ends the reason of an instance that waits for its restart. It is untrue of a version that is rolled back. */
+#define TRIAL_RESTART_TEXT "; starts again in "
+
 struct context;
 struct place;
 

@@ -43,7 +43,7 @@ void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct i
 
     if (exec_decode(&request, in->payload, &mem, &err))
         reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    else if (request.daemon && (request.argv_n || request.connect ||
+    else if (request.daemon && (request.argv_n || request.connect || request.attach ||
                                 !bytes_starts(request.instance, bytes_str("kithd"))))
         reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "a daemon can only be profiled, as kithd/HOST");
     else if (request.daemon ? daemon_is_here(r, c, t, in, &w, request.instance)

@@ -16,6 +16,7 @@ static void read_here(struct reads *r, struct context *c, struct turn *t, struct
                                          .instance = w->instance,
                                          .offset = request->offset,
                                          .since_ms = request->since_ms,
+                                         .timestamps = request->timestamps,
                                          .tail_bytes = tail < LOGS_READ_MAX ? tail : LOGS_READ_MAX},
                         });
 }
@@ -54,6 +55,7 @@ void logs_read(struct reads *r, struct context *c, struct turn *t, const struct 
         .instance = w.instance,
         .offset = e->offset,
         .next = e->next,
+        .timestamps = e->timestamps,
         .data = bytes_of(e->data.data, e->data.len < LOGS_READ_MAX ? e->data.len : LOGS_READ_MAX)};
 
     if (e->why.len && !is_to_start(c, &w.instance)) {

@@ -5,6 +5,8 @@
 #include "control/commands/deploy.h"
 #include "control/commands/resize.h"
 #include "control/common/reply.h"
+#include "control/placement/choice.h"
+#include "control/placement/room.h"
 #include "control/requests/rollout.h"
 #include "wire/text.h"
 
@@ -16,6 +18,7 @@ struct listing {
     const struct turn *t;
     struct arena *mem;
     bool detailed;
+    struct tally *tally; /* counted once for all services */
 };
 
 /* ---- the state of a service ---- */
@@ -58,6 +61,44 @@ static void find_failure(const struct listing *l, const struct service *s,
                 BYTES_ARG(node_name(&l->c->catalog, instance_node(i))), BYTES_ARG(says->reason)));
         return;
     }
+}
+
+/* Either the host of a slot has refused it, or a slot needs a host and none fits. The coordinator keeps trying. */
+static void print_block(struct buf *out, const struct listing *l, const struct service *s)
+{
+    const struct catalog *c = &l->c->catalog;
+    uint32_t placed = 0;
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node))
+            continue;
+        const struct instance *i = catalog_placed(c, p);
+
+        if (i && i->state == INSTANCE_STATE_REFUSED) {
+            buf_printf(out, "refused by " BYTES_FMT ": " BYTES_FMT,
+                       BYTES_ARG(node_name(c, &p->row.node)),
+                       BYTES_ARG(instance_says(i, l->mem)->reason));
+            return;
+        }
+        placed += !(i && i->renews);
+    }
+    if (placed < service_wanted(c, s) &&
+        (choice_is_alone(service_spec(c, s)) || !room_anywhere(c, s, l->tally)))
+        room_explain(out, c, s, l->tally);
+}
+
+static struct bytes find_block(const struct listing *l, const struct service *s)
+{
+    struct buf text = {0};
+
+    if (!s->job && service_active(&l->c->catalog, s))
+        print_block(&text, l, s);
+    struct bytes ret = wire_text_make(l->mem, buf_bytes(&text), STACK_SERVICE_BLOCKED_MAX);
+
+    buf_deinit(&text);
+    return ret;
 }
 
 static const char *state_of(const struct service *s, const struct service_spec *spec,
@@ -158,8 +199,10 @@ static struct stack_service describe_service(const struct listing *l, const stru
                                  .ready = p.well,
                                  .settled = progress_settled(&l->c->catalog, s, &p)};
 
-    if (l->detailed && !info.settled)
+    if (l->detailed && !info.settled) {
         rollout_print_waits(&waits, l->place, l->c, l->t, s, &p);
+        info.blocked = find_block(l, s);
+    }
     info.waits = wire_text_make(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITS_MAX);
     buf_deinit(&waits);
     find_failure(l, s, &info);
@@ -209,7 +252,8 @@ void stack_requests_list(const struct place *place, const struct context *c, str
         reply_bad(t, in, &err);
         return;
     }
-    struct listing l = {place, c, t, &mem, .detailed = request.stack.len > 0};
+    struct tally tally = {.mem = &mem};
+    struct listing l = {place, c, t, &mem, .detailed = request.stack.len > 0, .tally = &tally};
     struct stack_names names = l.detailed
                                    ? (struct stack_names){&request.stack, 1}
                                    : stack_owned(t->state, STACK_ITSELF, request.stack, &mem);

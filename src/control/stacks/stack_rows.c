@@ -31,6 +31,14 @@ struct bytes stack_owner(const struct state *state, enum stack_row_kind kind, st
     return row.name;
 }
 
+struct bytes stack_volume_owner(const struct catalog *c, const struct state *state,
+                                struct bytes name, struct arena *mem)
+{
+    const struct volume *v = volumes_find(&c->volumes, name);
+
+    return v && v->stack.len ? v->stack : stack_owner(state, STACK_VOLUME, name, mem);
+}
+
 void stack_row_put(struct context *c, struct turn *t, enum stack_row_kind kind, struct bytes name,
                    const struct stack_row *row)
 {

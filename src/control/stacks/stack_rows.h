@@ -23,6 +23,9 @@ bool stack_row_get(const struct state *state, enum stack_row_kind kind, struct b
 /* The stack that owns this name; empty: none. */
 struct bytes stack_owner(const struct state *state, enum stack_row_kind kind, struct bytes name,
                          struct arena *mem);
+/* The stack that a volume was created for, else the one that has declared it; empty: none. */
+struct bytes stack_volume_owner(const struct catalog *c, const struct state *state,
+                                struct bytes name, struct arena *mem);
 /* Writes nothing if the row has this value already. */
 void stack_row_put(struct context *c, struct turn *t, enum stack_row_kind kind, struct bytes name,
                    const struct stack_row *row);

@@ -287,6 +287,7 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
     char **argv, **env;
     if (!(q->profile_ms ? exec_plan_profile(&plan, q->profile_ms, &argv, &env, mem)
           : q->connect  ? exec_plan_connect(&plan, q->connect, &argv, &env, mem)
+          : q->attach   ? exec_plan_attach(&plan, &argv, &env, mem)
                         : exec_plan(&plan, &argv, &env, mem)))
         return "the instance does not run";
     x->is_terminal = q->rows > 0;
@@ -327,7 +328,7 @@ static struct session *open_session(struct execs *s, const struct effect_exec *e
                                     const struct exec *q, struct arena *mem)
 {
     struct session *x = find(s, &q->session);
-    const char *why = q->argv_n == 0 && q->profile_ms == 0 && q->connect == 0
+    const char *why = q->argv_n == 0 && q->profile_ms == 0 && q->connect == 0 && !q->attach
                           ? "that program has ended"
                       : is_full(s) ? "too many programs are run here by hand"
                                    : NULL;

@@ -1,4 +1,5 @@
 #include "daemon/actor_message.h"
+#include "daemon/supervise/log_times.h"
 #include "daemon/supervise/procs_internal.h"
 #include "os/tcp.h"
 #include "runtime/outlog.h"
@@ -33,6 +34,13 @@ void procs_read_log(struct procs *p, const struct effect_read_log *e)
         from = (struct outlog_from){.offset = outlog_since(dir, e->since_ms), .exact = true};
     if (!here || outlog_read(dir, &from, &out, &a->offset, &a->next) != 0)
         a->why = bytes_str("this host has no output of that instance");
+    if (e->timestamps && out.len > 0) {
+        struct buf plain = out;
+        out = (struct buf){0};
+        a->next = a->offset + log_times_add(&out, dir, a->offset, buf_bytes(&plain));
+        a->timestamps = true;
+        buf_deinit(&plain);
+    }
     a->data = arena_bytes(&r->mem, buf_bytes(&out));
     buf_deinit(&out);
     mail_send(p->pipe, r);
