@@ -61,6 +61,7 @@ programs += {'kith-run': {
         '../runner/tool.c',
         '../runner/user.c',
         '../runner/volume.c',
+        '../runner/volume_sync.c',
     ) + run_parts,
     'deps': [declare_dependency(link_args: run_link, sources: wire_headers), version_dep],
     'install': get_option('libexecdir') / 'kith', # kithd finds it there, or beside itself

@@ -4,6 +4,7 @@ kith_compose = static_library(
     'kith_compose',
     files(
         'canonical.c',
+        'deployment.c',
         'dotenv.c',
         'flat.c',
         'flat_relations.c',
@@ -24,6 +25,7 @@ kith_compose = static_library(
         'translate_network.c',
         'translate_process.c',
         'translate_scheduling.c',
+        'unseal.c',
         'document.c',
     ),
     include_directories: kith_inc,

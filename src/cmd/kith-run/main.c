@@ -10,6 +10,7 @@
  *     kith-run clean DATA                   makes room on a full disk, see runner/clean.h
  *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see runner/probe.h
  *     kith-run rsh HOST COMMAND...          is rsync's remote shell, see runner/rsh.h
+ *     kith-run sync ARCHIVE VOLUME          copies files into a volume, see runner/volume_sync.h
  *
  * The process is its only child; whatever that starts and leaves behind is adopted (subreaper), so
  * all of it can be found and ended: runner/end.h says how. Nothing outlives kith-run: the process dies
@@ -36,6 +37,7 @@
 #include "runner/reload.h"
 #include "runner/rsh.h"
 #include "runner/secrets.h"
+#include "runner/volume_sync.h"
 #include "runtime/confine.h"
 #include "runtime/numa.h"
 #include "runtime/outlog.h"
@@ -481,6 +483,8 @@ int main(int argc, char **argv)
         return clean_run(argv[2]);
     if (argc == 4 && strcmp(argv[1], "probe") == 0)
         return probe_run(argv[2], argv[3]);
+    if (argc == 4 && strcmp(argv[1], "sync") == 0)
+        return volume_sync_run(argv[2], argv[3]);
     if (argc >= 3 && strcmp(argv[1], "rsh") == 0)
         return rsh_run(argv + 2);
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
@@ -495,6 +499,7 @@ int main(int argc, char **argv)
               "       kith-run clean DATA\n"
               "       kith-run probe DATA IMAGE_BYTES\n"
               "       kith-run rsh HOST COMMAND...\n"
+              "       kith-run sync ARCHIVE VOLUME\n"
               "Runs one process for kithd, which calls it; there is no reason to do so by hand.\n",
               stderr);
         return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;

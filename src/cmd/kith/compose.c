@@ -2,8 +2,10 @@
 #include "cmd/kith/compose.h"
 
 #include "cmd/kith/object.h"
+#include "compose/deployment.h"
 #include "compose/key_table.h"
 #include "compose/model_json.h"
+#include "image/image_inspect.h"
 #include "os/file.h"
 
 #include <errno.h>
@@ -51,6 +53,19 @@ struct compose_options compose_options_of(const struct kith *k, struct arena *me
         .profiles = list_flag(k, FLAG_PROFILE),
         .name = k->args.text[FLAG_STACK],
     };
+}
+
+struct translate_options compose_translate_options_of(const struct kith *k)
+{
+    return (struct translate_options){.ignore = list_flag(k, FLAG_IGNORE),
+                                      .publish = list_flag(k, FLAG_PUBLISH)};
+}
+
+bool compose_inspect(void *k, struct image_facts *images, uint32_t count, struct arena *mem,
+                     struct buf *why)
+{
+    (void)k;
+    return image_inspect(images, count, COMPOSE_INSPECT_TIMEOUT_S, mem, why);
 }
 
 int compose_report(struct compose_context *c, const char *consequence)

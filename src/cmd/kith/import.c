@@ -1,6 +1,8 @@
 /* `kith import compose`: a Compose file as a service file. */
 #include "cmd/kith/compose.h"
+#include "compose/deployment.h"
 #include "compose/flat.h"
+#include "compose/unseal.h"
 #include "image/image_inspect.h"
 #include "spec/service_file.h"
 #include "spec/service_write.h"
@@ -57,17 +59,54 @@ static int check_result(const struct kith *k, struct arena *mem)
     return rc ? KITH_FAILED : KITH_DONE;
 }
 
-int kith_import_compose(struct kith *k)
+static int print_services(struct kith *k, const struct service_spec *specs, uint32_t count)
 {
-    struct compose_options options = compose_options_of(k, &k->mem);
+    for (uint32_t i = 0; i < count; i++) {
+        buf_str(&k->out, i ? "---\n" : "");
+        service_write(&k->out, &specs[i]);
+    }
+    return check_result(k, &k->mem) ? KITH_FAILED : kith_print(k);
+}
+
+/* The images are required here: without its VOLUME, a database would lose its data. */
+static int import_stack(struct kith *k, const struct compose_options *options)
+{
+    struct translate_options translation = compose_translate_options_of(k);
+    struct compose_context c = {.mem = &k->mem};
+    struct translated services = {0};
+    struct compose_project project;
+    const struct tree *note;
+
+    if (compose_load(&project, &c, options) &&
+        compose_translate(&services, &c, &project, &translation))
+        (void)compose_resolve(&services, &c, &project, &translation,
+                              &(struct compose_resolver){.run = compose_inspect, .arg = k});
+    const struct tree *tasks =
+        c.errors_n ? NULL : compose_unseal(&services, &c, options->working_directory);
+
+    if (compose_report(&c, NOT_IMPORTED))
+        return KITH_FAILED;
+    write_note(
+        k,
+        "variables and arguments are plain text here, including the passwords of .env: move those to secrets");
+    if (services.local)
+        write_note(k, "relative paths are those of the working directory: save this file there");
+    TREE_EACH (note, services.notes)
+        write_note(k, note->key);
+    TREE_EACH (note, tasks)
+        write_note(k, note->text);
+    return print_services(k, services.specs, services.count);
+}
+
+static int import_flat(struct kith *k, const struct compose_options *options)
+{
     struct compose_context c = {.mem = &k->mem};
     struct flat_services services = {0};
     struct compose_project project;
     const struct tree *note;
     uint32_t images_n;
 
-    options.paths = (struct compose_list){k->args.words, (uint32_t)k->args.words_n};
-    if (compose_load(&project, &c, &options)) {
+    if (compose_load(&project, &c, options)) {
         const struct image_facts *images = inspect_images(&project, &images_n, &k->mem);
 
         (void)compose_flatten(&services, &c, &project, images, images_n);
@@ -78,13 +117,21 @@ int kith_import_compose(struct kith *k)
         k, arena_printf(&k->mem,
                         "the services of %s get the host's network and no prefix: all their ports "
                         "answer from outside, and their names must be unique in the cluster. "
-                        "`kith deploy` has neither limit",
+                        "`kith deploy` has neither limit, nor has this command with --stack NAME",
                         project.name));
     TREE_EACH (note, services.notes)
         write_note(k, note->key);
-    for (uint32_t i = 0; i < services.count; i++) {
-        buf_str(&k->out, i ? "---\n" : "");
-        service_write(&k->out, &services.specs[i]);
-    }
-    return check_result(k, &k->mem) ? KITH_FAILED : kith_print(k);
+    return print_services(k, services.specs, services.count);
+}
+
+int kith_import_compose(struct kith *k)
+{
+    struct compose_options options = compose_options_of(k, &k->mem);
+
+    options.paths = (struct compose_list){k->args.words, (uint32_t)k->args.words_n};
+    if (options.name)
+        return import_stack(k, &options);
+    if (args_has(&k->args, FLAG_IGNORE) || args_has(&k->args, FLAG_PUBLISH))
+        return kith_usage(k, "--ignore and --publish need --stack");
+    return import_flat(k, &options);
 }

@@ -4,6 +4,7 @@
 #include "base/volume_names.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/program.h"
+#include "cmd/kith/volumes.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,7 +30,8 @@ struct upload {
     int archive_fd;           /* PACKING_NONE */
     struct put_blob blob;     /* without offset and data */
     struct mount_spec *seeds; /* borrowed; NULL: it is no seed, or that has been looked at */
-    bool needless;
+    bool needless, marked;
+    struct bytes syncs; /* the volume that it is copied into; empty: none */
     struct arena mem;
 };
 
@@ -346,13 +348,59 @@ static void keep_seed(struct kith *k, struct upload *u)
     if (!list || !list->volumes_n ||
         list->volumes->state == VOLUME_STATE_CREATING) /* which may have lost its seed */
         return;
+    if (u->marked) {
+        if (find_packed(u))
+            return;
+        u->syncs = arena_bytes(&u->mem, u->seeds->volume);
+        kith_tell("note: --sync copies %s into the volume " BYTES_FMT
+                  ", and replaces files with the same paths",
+                  u->path, BYTES_ARG(u->syncs));
+        return;
+    }
     u->needless = true;
     u->seeds->seed = arena_bytes(&u->mem, list->volumes->seed);
     if (!bytes_equal(u->seeds->seed, u->blob.digest) && !find_packed(u))
         kith_tell(
             "warning: changes in %s are NOT deployed, because it only fills the volume " BYTES_FMT
-            " once. Mount it read-only (:ro) to ship it with each version, or use `kith cp`",
-            u->path, BYTES_ARG(u->seeds->volume));
+            " once. %s, or mount it read-only to ship it with each version",
+            u->path, BYTES_ARG(u->seeds->volume),
+            k->verb->flags & FLAG_BIT(FLAG_SYNC) ? "Copy them with --sync PATH"
+                                                 : "Copy them with `kith cp`");
+}
+
+int upload_mark_sync(struct kith *k, const char *path)
+{
+    const char *around = NULL;
+    char real[PATH_MAX];
+    bool found = false;
+
+    if (!realpath(path, real))
+        return kith_failed("--sync %s: %s", path, strerror(errno));
+    for (struct upload *u = k->uploads; u; u = u->next) {
+        size_t len = strlen(u->path);
+
+        if (!u->seeds || strncmp(real, u->path, len) != 0)
+            continue;
+        if (real[len] == '/')
+            around = u->path;
+        else if (!real[len])
+            found = u->marked = true;
+    }
+    if (found)
+        return KITH_DONE;
+    if (around)
+        return kith_failed("--sync %s: a volume is synced as a whole: name %s", path, around);
+    return kith_failed("--sync %s: no service mounts this directory writable, so it has no volume",
+                       path);
+}
+
+int upload_sync(struct kith *k)
+{
+    int status = KITH_DONE;
+
+    for (const struct upload *u = k->uploads; u && status == KITH_DONE; u = u->next)
+        status = u->syncs.len ? volume_sync(k, u->syncs, u->blob.digest) : KITH_DONE;
+    return status;
 }
 
 void upload_keep_seeds(struct kith *k)

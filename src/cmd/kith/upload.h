@@ -22,6 +22,12 @@ int upload_service_file(struct kith *k, struct service_file *file, struct arena 
 /* For a new volume: a directory with owners, modes and times, a tar archive, or "-" for one on standard input. */
 int upload_import(struct kith *k, const char *source, struct bytes stack, struct bytes *ret_digest);
 
+/* Marks a directory that upload_mount() has taken as a seed: it is to be copied into its volume, if that exists. Call
+ * it before upload_keep_seeds(). */
+int upload_mark_sync(struct kith *k, const char *path);
+/* Copies the marked directories into their volumes, after upload_finish(). */
+int upload_sync(struct kith *k);
+
 /* Gives each mount of an existing volume the seed that this had, so that later local changes make no new version, and
  * warns of them. The mounts must still be valid. */
 void upload_keep_seeds(struct kith *k);

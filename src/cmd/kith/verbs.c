@@ -27,10 +27,12 @@ static const struct verb verbs[] = {
      kith_probe},
     {"validate", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, 0,
      "check service files (- is standard input); asks no peer", NULL, kith_validate},
-    {"import compose", "FILE...", 1, ARGS_LIST_MAX, F(ENV_FILE) | F(PROFILE),
+    {"import compose", "FILE...", 1, ARGS_LIST_MAX,
+     F(ENV_FILE) | F(PROFILE) | F(STACK) | F(IGNORE) | F(PUBLISH),
      "a Compose file as a service file, on standard output; asks no peer",
      "What has no counterpart is left out: that is said on standard error, and in the file. Variables are those of the environment\n"
-     "and of .env beside the file. Services get the host's network and keep their names; `kith deploy` runs the file as it is.\n",
+     "and of .env beside the file. Services get the host's network and keep their names; `kith deploy` runs the file as it is.\n"
+     "With --stack they are the services of that stack, with the networks and volumes that `kith deploy` would give them.\n",
      kith_import_compose},
     {"diff", "FILE|FOLDER...", 1, ARGS_WORDS_MAX, F(PULL), "what `kith apply` would change",
      "Each service as it is and as it would be, with - before what goes and + before what comes. Changes nothing.\n",

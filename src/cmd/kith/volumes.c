@@ -67,6 +67,11 @@ static int show(struct kith *k, struct bytes name)
                         VIEW_LIST);
 }
 
+static const char *activity(const struct volume_info *v)
+{
+    return v->syncing ? "being synced" : volume_state_name(v->state);
+}
+
 /* Until the volume is ready or has a note. A copy takes as long as it takes, so only --timeout ends the wait
  * otherwise. */
 static int await_ready(struct kith *k, struct bytes name, struct buf *ret_note)
@@ -82,19 +87,19 @@ static int await_ready(struct kith *k, struct bytes name, struct buf *ret_note)
         if (!v) {
             status =
                 status ? status : kith_failed(BYTES_FMT " was removed meanwhile", BYTES_ARG(name));
-        } else if (v->state == VOLUME_STATE_READY ||
+        } else if ((v->state == VOLUME_STATE_READY && !v->syncing) ||
                    (v->state == VOLUME_STATE_CREATING && v->note.len)) {
             buf_append(ret_note, v->note.data, v->note.len);
             break;
         } else if (v->host_state != MEMBER_STATE_ALIVE && v->host_state != MEMBER_STATE_SUSPECT) {
             status = kith_failed(BYTES_FMT " is %s on " BYTES_FMT
                                            ", which is down; it goes on when that host is back",
-                                 BYTES_ARG(name), volume_state_name(v->state), BYTES_ARG(v->host));
+                                 BYTES_ARG(name), activity(v), BYTES_ARG(v->host));
         } else if (ask_now() >= until_us) {
             status =
                 kith_failed(BYTES_FMT " is still %s; that goes on, and `kith volumes` shows it",
-                            BYTES_ARG(name), volume_state_name(v->state));
-        } else if (v->state != told) {
+                            BYTES_ARG(name), activity(v));
+        } else if (v->state != told && !v->syncing) {
             told = v->state;
             kith_tell(BYTES_FMT ": %s", BYTES_ARG(name), volume_state_name(told));
         }
@@ -118,6 +123,20 @@ static int create(struct kith *k, struct change_volume request)
         (void)change(k,
                      (struct change_volume){.action = VOLUME_ACTION_REMOVE, .name = request.name});
     }
+    buf_deinit(&note);
+    return status;
+}
+
+int volume_sync(struct kith *k, struct bytes name, struct bytes blob)
+{
+    struct buf note = {0};
+    int status =
+        change(k, (struct change_volume){.action = VOLUME_ACTION_SYNC, .name = name, .seed = blob});
+
+    if (status == KITH_DONE)
+        status = await_ready(k, name, &note);
+    if (note.len)
+        status = kith_failed(BYTES_FMT ": %s", BYTES_ARG(name), buf_cstr(&note));
     buf_deinit(&note);
     return status;
 }

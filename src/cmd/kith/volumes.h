@@ -13,4 +13,7 @@ int kith_volume_rm(struct kith *k);
 int volume_import_from_docker(struct kith *k, const char *docker_volume, struct bytes name,
                               struct bytes stack, struct bytes host);
 
+/* Copies the files of an uploaded blob into a volume, and waits for that. */
+int volume_sync(struct kith *k, struct bytes name, struct bytes blob);
+
 #endif

@@ -309,6 +309,7 @@ static void list_references(struct buf *all, const struct context *c, const stru
     for (uint32_t k = 0; k < volumes->count; k++) {
         if (volumes->items[k].state == VOLUME_STATE_CREATING)
             add_reference(all, volumes->items[k].seed);
+        add_reference(all, volumes->items[k].incoming);
     }
     while (state_walk(t->state, TABLE_ID_SPEC, &row)) {
         struct service_spec spec;

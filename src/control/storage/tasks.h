@@ -12,6 +12,7 @@
 
 enum task_kind {
     TASK_CREATE,
+    TASK_SYNC,
     TASK_PROBE,
     TASK_COPY,
     TASK_COPY_LAST,

@@ -118,6 +118,37 @@ static void create(struct volume_work *w, const struct volume *v)
         volume_work_transfer(w, task, v, DATA_PASS_CREATE);
 }
 
+static void fail_sync(struct volume_work *w, const struct volume *v, const char *why)
+{
+    volume_draft_edit(&w->draft, v)->incoming = (struct bytes){0};
+    volume_work_note(w, v, "the sync has failed: %s", why);
+}
+
+/* A sync that fails is not repeated, because the services go on writing to the volume. */
+static void sync_files(struct volume_work *w, const struct volume *v)
+{
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_SYNC, &v->id, &v->sync);
+    struct volume synced = *v;
+
+    synced.seed = v->incoming;
+    if (task->state == TASK_RUNNING)
+        return;
+    if (task->state == TASK_DONE) {
+        struct volume *next = volume_draft_edit(&w->draft, v);
+
+        next->seed = v->incoming;
+        next->incoming = (struct bytes){0};
+        return;
+    }
+    if (task->state == TASK_FAILED)
+        fail_sync(w, v, buf_cstr(&task->why));
+    else if (blobs_want(w->blobs, w->context, w->turn, v->incoming, /* transient= */ true))
+        volume_work_transfer(w, task, &synced, DATA_PASS_SYNC);
+    else if (volume_work_is_due(w, task->at_us + VOLUME_CREATE_RETRY) &&
+             !blobs_copies(w->context, w->turn, v->incoming).copies)
+        fail_sync(w, v, "no live host has the files");
+}
+
 static void measure(struct volume_work *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_MEASURE, &v->id, &no_move);
@@ -185,6 +216,8 @@ void volume_home_settle(struct volume_work *w)
             delete_copy(w, v);
         else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_CREATING)
             create(w, v);
+        else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_READY && v->incoming.len)
+            sync_files(w, v);
         else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_READY)
             measure(w, v);
     }

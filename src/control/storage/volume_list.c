@@ -28,6 +28,7 @@ static struct volume_info describe(const struct context *c, const struct turn *t
         .host = node_name(&c->catalog, &v->home),
         .home = v->home,
         .seed = v->seed,
+        .syncing = v->incoming.len > 0,
         .host_state = home ? home->state : MEMBER_STATE_UNKNOWN,
         .target = ulid_is_zero(&v->target) ? bytes_str("") : node_name(&c->catalog, &v->target),
         .bytes = stored_rows_read(t, &v->home, ulid_bytes(&v->id), &size) ? size.bytes : 0,

@@ -50,6 +50,10 @@ static bool can_move(struct volume_work *w, const struct volume_group *group, co
         if (v && v->state != VOLUME_STATE_READY)
             buf_printf(why, "the volume " BYTES_FMT " is %s: wait until it is ready",
                        BYTES_ARG(v->name), volume_state_name(v->state));
+        else if (v && v->incoming.len)
+            buf_printf(why,
+                       "the volume " BYTES_FMT " is being synced: wait until that has finished",
+                       BYTES_ARG(v->name));
         else if (v && v->leftovers_n + 3 > VOLUME_LEFTOVERS_MAX_ITEMS)
             buf_printf(why, "too many lost hosts have a copy of " BYTES_FMT ": `kith forget` them",
                        BYTES_ARG(v->name));

@@ -132,6 +132,28 @@ static enum result move(struct volume_work *w, struct volume_request *r, const s
                                                                   : RESULT_REJECTED;
 }
 
+static enum result sync_files(struct volume_work *w, struct volume_request *r,
+                              const struct volume *v)
+{
+    if (ulid_equal(&v->sync, &r->change.id))
+        return say(r, RESULT_DONE, "copying the files into the volume " BYTES_FMT,
+                   BYTES_ARG(v->name));
+    if (v->state != VOLUME_STATE_READY || v->incoming.len)
+        return say(r, RESULT_REJECTED, "the volume " BYTES_FMT " is %s: wait until it is ready",
+                   BYTES_ARG(v->name),
+                   v->incoming.len ? "being synced" : volume_state_name(v->state));
+    if (!node_lives(&w->context->catalog, &v->home))
+        return say(r, RESULT_REJECTED,
+                   BYTES_FMT " is on " BYTES_FMT ", which is down: wait for that host",
+                   BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+    struct volume *next = volume_draft_edit(&w->draft, v);
+
+    next->sync = r->change.id;
+    next->incoming = r->change.seed;
+    next->note = (struct bytes){0};
+    return RESULT_PENDING;
+}
+
 /* Under this name the old volume can be mounted, moved or removed once its host is back. */
 static struct bytes former_name(const struct volume *v, struct arena *mem)
 {
@@ -224,7 +246,7 @@ static enum result remove_selected(struct volume_work *w, struct volume_request 
         volume_draft_set_leftover(&w->draft, next, &v->target, /* on= */ true);
         volume_draft_set_leftover(&w->draft, next, &v->previous, /* on= */ true);
         next->target = next->previous = (struct ulid){0};
-        next->seed = next->note = (struct bytes){0};
+        next->seed = next->incoming = next->note = (struct bytes){0};
         count++;
     }
     if (count)
@@ -255,6 +277,8 @@ static enum result consider(struct volume_work *w, struct volume_request *r)
         return remove_selected(w, r);
     if (!v)
         return say(r, RESULT_NOT_FOUND, "there is no volume " BYTES_FMT, BYTES_ARG(change->name));
+    if (change->action == VOLUME_ACTION_SYNC)
+        return sync_files(w, r, v);
     return change->action == VOLUME_ACTION_MOVE ? move(w, r, v, &host) : replace(w, r, v, &host);
 }
 
@@ -336,12 +360,15 @@ static const char *find_fault(const struct context *c, const struct change_volum
     if (members_feature(c->catalog.members) < FEATURE_STORAGE &&
         (change->action != VOLUME_ACTION_REMOVE || change->name.len))
         return "some hosts run a version without volumes: upgrade them first";
-    if (change->action > VOLUME_ACTION_REMOVE)
+    if (change->action > VOLUME_ACTION_SYNC)
         return "this host does not know that action";
     if (!volume_name_ok(change->name) &&
         !(change->action == VOLUME_ACTION_REMOVE && !change->name.len && change->stack.len))
         return VOLUME_NAME_RULE;
-    return change->seed.len && !blob_digest_ok(change->seed) ? "the seed is not a SHA-256" : NULL;
+    return (change->seed.len || change->action == VOLUME_ACTION_SYNC) &&
+                   !blob_digest_ok(change->seed)
+               ? "the seed is not a SHA-256"
+               : NULL;
 }
 
 void volume_requests_take(struct volume_requests *all, const struct context *c, struct turn *t,
