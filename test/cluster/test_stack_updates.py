@@ -23,6 +23,7 @@ def deploy_wrong_command(cluster, keys, command):
     project.set(COMMAND=command)
     said = project.kith("deploy", status=1)
     has(said, "rolled back", "| the-cause")
+    expect("a restart of the failed version", "starts again" in said[said.rindex("rolled back"):], False)
     wait("the old version", lambda: cluster.get(cluster.outside, cluster.address(1), 8080, "/ok", seconds=1) == "ok", 60)
     has(cluster.peers[0].kith("logs", re.search(r"kith logs (\w+)", said)[1]), "the-cause")
     same = before == [i["pid"] for i in project.running("server")]

@@ -56,7 +56,7 @@ void preflight_answered(struct locals *locals, struct context *c, struct turn *t
         i->probed.passed = !e->why.len;
         i->probed.retry_us = t->now_us + PREFLIGHT_RETRY;
         if (e->why.len) {
-            local_say(i, "keeps running, because the new version could not start: " BYTES_FMT,
+            local_say(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT, ulid_text(&i->probed.version).s,
                       BYTES_ARG(e->why));
             local_write(c, t, i);
         }

@@ -8,6 +8,8 @@
 #include "control/host/local.h"
 
 #define PREFLIGHT_RETRY (10 * KITH_SEC)
+/* Begins the reason of the old instance. The id tells readers whether it is about the present version. */
+#define PREFLIGHT_FAILED_FORMAT "keeps running, because the new version could not start (%s): "
 
 struct context;
 

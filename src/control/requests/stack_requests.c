@@ -5,6 +5,8 @@
 #include "control/commands/deploy.h"
 #include "control/commands/resize.h"
 #include "control/common/reply.h"
+#include "control/host/preflight.h"
+#include "control/network/confining.h"
 #include "control/placement/choice.h"
 #include "control/placement/room.h"
 #include "control/requests/rollout.h"
@@ -63,6 +65,19 @@ static void find_failure(const struct listing *l, const struct service *s,
     }
 }
 
+/* Why the host of this instance does not start the present version; empty: it has not refused it. */
+static struct bytes refusal_of(const struct listing *l, const struct service *s,
+                               const struct instance *i)
+{
+    struct bytes reason = instance_says(i, l->mem)->reason;
+    struct bytes probe =
+        bytes_str(arena_printf(l->mem, PREFLIGHT_FAILED_FORMAT, ulid_text(&s->row.spec).s));
+
+    if (bytes_starts(reason, probe))
+        return bytes_of(reason.data + probe.len, reason.len - probe.len);
+    return i->state == INSTANCE_STATE_REFUSED ? reason : (struct bytes){0};
+}
+
 /* Either the host of a slot has refused it, or a slot needs a host and none fits. The coordinator keeps trying. */
 static void print_block(struct buf *out, const struct listing *l, const struct service *s)
 {
@@ -75,11 +90,11 @@ static void print_block(struct buf *out, const struct listing *l, const struct s
         if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node))
             continue;
         const struct instance *i = catalog_placed(c, p);
+        struct bytes refusal = i ? refusal_of(l, s, i) : (struct bytes){0};
 
-        if (i && i->state == INSTANCE_STATE_REFUSED) {
+        if (refusal.len) {
             buf_printf(out, "refused by " BYTES_FMT ": " BYTES_FMT,
-                       BYTES_ARG(node_name(c, &p->row.node)),
-                       BYTES_ARG(instance_says(i, l->mem)->reason));
+                       BYTES_ARG(node_name(c, &p->row.node)), BYTES_ARG(refusal));
             return;
         }
         placed += !(i && i->renews);
@@ -388,7 +403,9 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
         return;
     }
     struct apply apply = {
-        .specs = request.specs, .specs_n = request.specs_n, .deployment = &request.deployment};
+        .specs = confining_apply(&c->catalog, in, request.specs, request.specs_n, &mem),
+        .specs_n = request.specs_n,
+        .deployment = &request.deployment};
     struct ulid *ids = arena_array(&mem, apply.specs_n, sizeof(*ids));
 
     for (uint32_t k = 0; k < apply.specs_n; k++) {

@@ -228,7 +228,7 @@ int program_start(struct program *p, struct pollset *set, struct program_plan *p
 
     reap(/* pid= */ 0);
     *p = (struct program){.set = set, .ended = plan->ended, .arg = plan->arg};
-    snprintf(p->name, sizeof(p->name), "%s", plan->argv[0]);
+    snprintf(p->name, sizeof(p->name), "%s", basename(plan->argv[0]));
     if (!find(plan->argv[0], path) || !find("setpriv", setpriv)) {
         buf_printf(why, "there is no %s: install it (apt install %s)", plan->argv[0],
                    plan->argv[0]);
