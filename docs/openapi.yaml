@@ -777,6 +777,7 @@ paths:
       tags: [services]
       summary: All named volumes.
       parameters:
+      - {name: stack, in: query, description: Only those of this stack., schema: {type: string}}
       - {$ref: '#/components/parameters/limit'}
       - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/fields'}
@@ -2083,6 +2084,46 @@ paths:
           headers:
             X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
         default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: deploy
+      tags: [services]
+      summary: Deploy a Compose file that uses no local files. It does not wait; GET shows the progress.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/ack'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                compose: {type: string, description: the text of the Compose file}
+                variables: {type: object, additionalProperties: {type: string}, description: in place of the environment and .env}
+                profiles: {type: array, items: {type: string}, maxItems: 32}
+                ignore: {type: array, items: {type: string}, maxItems: 32, description: refused keys to deploy without}
+                publish: {type: array, items: {type: string}, maxItems: 32, description: 'OLD=NEW, +OFFSET, auto or none'}
+                pull: {type: boolean, description: resolve all tags again}
+                remove_orphans: {type: boolean}
+                dry_run: {type: boolean, description: 'return the plan, and change nothing'}
+              required: [compose]
+              additionalProperties: false
+      responses:
+        '200':
+          description: The plan of a dry run.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Deploy'}
+        '202':
+          description: The command is stored.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Deploy'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
     delete:
       operationId: removeStack
       tags: [services]
@@ -2096,6 +2137,34 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /compose/config:
+    post:
+      operationId: composeConfig
+      tags: [services]
+      summary: A Compose file that uses no local files, with everything resolved.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                compose: {type: string, description: the text of the Compose file}
+                variables: {type: object, additionalProperties: {type: string}, description: in place of the environment and .env}
+                profiles: {type: array, items: {type: string}, maxItems: 32}
+                name: {type: string, description: 'of the project; required if the file has none'}
+              required: [compose]
+              additionalProperties: false
+      responses:
+        '200':
+          description: In the shape of `docker compose config --format json`.
+          content:
+            application/json:
+              schema: {type: object, required: [name, services]}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
@@ -4666,6 +4735,24 @@ components:
         hosts: {type: integer, description: members that have the latest keys}
         behind: {type: array, items: {type: string}, description: names of those that do not}
       required: [rotations, latest, hosts, behind]
+    Deploy:
+      type: object
+      description: What a deploy does. A dry run has no command.
+      properties:
+        command: {$ref: '#/components/schemas/Ulid'}
+        text: {type: string}
+        plan:
+          type: array
+          items:
+            type: object
+            properties:
+              service: {type: string}
+              action: {type: string, enum: [unchanged, create, update, start, orphan, remove]}
+              changes: {type: array, items: {type: string}, description: 'names of fields and variables, never values'}
+            required: [service, action]
+        notes: {type: array, items: {type: string}, description: 'warnings, such as unset variables, and what cannot fail over'}
+      required: [plan, notes]
+      additionalProperties: false
     Stack:
       type: object
       description: A named set of services that are deployed together.

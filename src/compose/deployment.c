@@ -2,7 +2,7 @@
 
 #include "wire/frame.h"
 
-#define ENVELOPE_ROOM 4096 /* also for the origin */
+#define ENVELOPE_ROOM 8192 /* also for the origin, and the token of a request over HTTP */
 
 /* Its index; `count` if it is absent. */
 static uint32_t find_image(const struct image_facts *images, uint32_t count, struct bytes reference)

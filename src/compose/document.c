@@ -68,12 +68,15 @@ void compose_warn(struct compose_context *c, struct compose_at at, const char *f
 
 bool compose_spend(struct compose_context *c, struct compose_at at, size_t text_bytes)
 {
+    size_t max_nodes = c->max_nodes ? c->max_nodes : COMPOSE_MAX_NODES;
+    size_t max_text_bytes = c->max_text_bytes ? c->max_text_bytes : COMPOSE_MAX_TEXT_BYTES;
+
     c->text_bytes += text_bytes;
-    if (c->nodes > COMPOSE_MAX_NODES || c->text_bytes > COMPOSE_MAX_TEXT_BYTES) {
+    if (c->nodes > max_nodes || c->text_bytes > max_text_bytes) {
         compose_error(c, at,
-                      "the project expands to more than %u values or %u MiB: check its aliases, "
+                      "the project expands to more than %zu values or %zu MiB: check its aliases, "
                       "variables, port ranges and `extends`",
-                      COMPOSE_MAX_NODES, COMPOSE_MAX_TEXT_BYTES >> 20);
+                      max_nodes, max_text_bytes >> 20);
         c->exhausted = true;
     }
     return !c->exhausted;

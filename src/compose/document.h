@@ -46,8 +46,9 @@ struct compose_context {
     struct arena *mem;
     struct buf errors, warnings; /* lines */
     uint32_t errors_n;
-    size_t nodes, text_bytes; /* spent so far */
-    bool exhausted;           /* a limit was exceeded, and reported */
+    size_t nodes, text_bytes;         /* spent so far */
+    size_t max_nodes, max_text_bytes; /* 0: COMPOSE_MAX_NODES and COMPOSE_MAX_TEXT_BYTES */
+    bool exhausted;                   /* a limit was exceeded, and reported */
 };
 
 void compose_context_deinit(struct compose_context *c);

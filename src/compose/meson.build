@@ -18,6 +18,7 @@ kith_compose = static_library(
         'project.c',
         'scalars.c',
         'short_syntax.c',
+        'standalone.c',
         'translate.c',
         'translate_container.c',
         'translate_extension.c',

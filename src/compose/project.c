@@ -45,6 +45,8 @@ bool compose_read(struct compose_context *c, const struct compose_files *files, 
 
     if (result == -EFBIG)
         compose_error(c, at, "%s is larger than %u MiB", path, COMPOSE_FILE_MAX_BYTES >> 20);
+    else if (result && files->standalone)
+        compose_error(c, at, COMPOSE_NOT_STANDALONE);
     else if (result)
         compose_error(c, at, "cannot read %s: %s", path, strerror(-result));
     if (as_text)
@@ -142,7 +144,8 @@ static struct compose_scope *read_variables(struct loader *l, const struct compo
     const char *dotenv = scalars_path(l->c->mem, directory, ".env");
     struct bytes text;
 
-    if (!tree_count(paths) && is_file(&l->options->files, dotenv)) {
+    if (!tree_count(paths) && !l->options->files.standalone &&
+        is_file(&l->options->files, dotenv)) {
         tree_append(l->c, implicit, tree_scalar(l->c, TREE_TEXT, dotenv, nowhere));
         paths = implicit;
     }

@@ -14,6 +14,9 @@
 
 #define COMPOSE_MAX_FILES 1024u /* read for one project */
 
+#define COMPOSE_NOT_STANDALONE                                                                     \
+    "a Compose file that is sent over HTTP cannot use local files: use `kith deploy`"
+
 enum compose_file_type { COMPOSE_ABSENT, COMPOSE_REGULAR, COMPOSE_DIRECTORY, COMPOSE_SPECIAL };
 
 /* Paths are absolute, but for "-", which is standard input. */
@@ -22,6 +25,7 @@ struct compose_files {
     int (*read)(void *arg, const char *path, struct buf *ret);
     enum compose_file_type (*type)(void *arg, const char *path);
     void *arg;
+    bool standalone; /* there is only the Compose file: see standalone.h */
 };
 
 struct compose_list {

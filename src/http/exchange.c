@@ -4,6 +4,7 @@
 #include "http/http_stream.h"
 #include "http/json.h"
 #include "http/rights.h"
+#include "http/worker.h"
 #include "wire/text.h"
 
 #include <inttypes.h>
@@ -29,6 +30,7 @@ void exchange_deinit(struct exchange *x)
     directory_unwatch(&x->watcher);
     x->hub->again -= x->again;
     http_stream_free(x->stream);
+    worker_release(x->worker);
     buf_deinit(&x->body);
     buf_deinit(&x->question);
     buf_deinit(&x->answer.body);

@@ -46,6 +46,7 @@ struct messages;
 struct sockaddr;
 struct happenings;
 struct held;
+struct worker;
 
 struct hub { /* what all exchanges share; the HTTP thread's */
     struct directory directory;
@@ -183,6 +184,7 @@ struct exchange {
     exchange_answered *answered;
     uint64_t told; /* the answer waits until the directory has been told so much; 0: it does not */
     void *work;    /* a handler's own, between the peer's answers or slices; in mem */
+    struct worker *worker; /* worker.h; NULL: it has none */
     exchange_each *each;   /* of a long answer that is not written whole; NULL: it is none */
     const struct ulid *on; /* its services are those on this node; NULL: all */
     struct bytes at;       /* its last service that is written; in mem */

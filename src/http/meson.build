@@ -28,6 +28,7 @@ kith_http_sources = files(
     'show.c',
     'target.c',
     'tls.c',
+    'worker.c',
     '../api/model/directory.c',
     '../api/model/directory_read.c',
     '../api/model/event_feed.c',
@@ -38,7 +39,7 @@ kith_http_sources = files(
 )
 kith_http_deps = [
     kith_auth_dep, kith_base_dep, kith_client_dep, kith_daemon_dep, kith_flags_dep, kith_os_dep, kith_pki_dep,
-    kith_store_dep, kith_view_dep, kith_wire_dep, czmq, gnutls, jansson, md, microhttpd, wslay,
+    kith_store_dep, kith_view_dep, kith_wire_dep, czmq, gnutls, jansson, md, microhttpd, threads, wslay,
 ]
 kith_http = static_library(
     'kith_http',

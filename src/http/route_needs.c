@@ -64,6 +64,7 @@ static const struct line native[] = {
     FREE("/api/v1/changes"),
     FREE("/api/v1/prometheus"),
     FREE("/api/v1/validate"),
+    FREE("/api/v1/compose"),
     /* The peer decides all of these. */
     FREE("/api/v1/ports"),
     FREE("/api/v1/jobs"),

@@ -721,6 +721,9 @@ def stacks_are_listed_and_removed(cluster):
     wait("them to go", lambda: not get(peer, "/stacks/blog")["services"], 30)
     expect("it is removed", call(peer, "DELETE", "/stacks/blog?volumes=true")[0], 202)
     expect("afterwards", call(peer, "GET", "/stacks/blog")[0], 404)
+    compose = {"compose": "name: blog\nservices: {web: {image: web, env_file: .env}}"}
+    for method, path in (("PUT", "/stacks/blog"), ("POST", "/compose/config")):
+        expect("a Compose file that needs another file", call(peer, method, path, compose)[0], 400)
 
 
 def volumes_are_created_moved_and_removed(cluster):

@@ -6,6 +6,8 @@ kith_api_v1_sources = files(
     'batches.c',
     'change.c',
     'changes.c',
+    'compose.c',
+    'compose_request.c',
     'flag_values.c',
     'flags.c',
     'heals.c',
@@ -23,10 +25,11 @@ kith_api_v1_sources = files(
     'targets.c',
     'verbs.c',
     'volumes.c',
+    '../../image/image_inspect.c',
 )
 kith_api_v1_deps = [
-    kith_auth_dep, kith_base_dep, kith_client_dep, kith_flags_dep, kith_http_dep, kith_os_dep, kith_spec_dep,
-    kith_store_dep, kith_view_dep, kith_wire_dep, cc.find_library('m'), jansson,
+    kith_auth_dep, kith_base_dep, kith_client_dep, kith_compose_dep, kith_flags_dep, kith_http_dep, kith_os_dep, kith_spec_dep,
+    kith_store_dep, kith_view_dep, kith_wire_dep, cc.find_library('m'), jansson, sodium,
 ]
 kith_api_v1 = static_library(
     'kith_api_v1',

@@ -78,7 +78,7 @@ void native_ways_in(struct exchange *x);
 void native_login(struct exchange *x);
 
 /* Named volumes: volumes.c. */
-void native_volumes(struct exchange *x);
+void native_volumes(struct exchange *x); /* `stack` */
 void native_volume(struct exchange *x);
 void native_create_volume(struct exchange *x);
 void native_move_volume(struct exchange *x);
@@ -111,6 +111,8 @@ void native_data(struct exchange *x);
 void native_secrets(struct exchange *x);
 void native_stacks(struct exchange *x);
 void native_stack(struct exchange *x);
+void native_deploy(struct exchange *x); /* the body has a Compose file: compose_request.h */
+void native_compose_config(struct exchange *x);
 void native_rotation(struct exchange *x);
 
 /* audit.c */

@@ -78,6 +78,8 @@ static const struct route routes[] = {
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/realms/:/takeover", native_take_realm},
     {METHOD_GET, ROUTE_READS, "/api/v1/stacks", native_stacks},
     {METHOD_GET, ROUTE_READS, "/api/v1/stacks/:", native_stack},
+    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/stacks/:", native_deploy},
+    {METHOD_POST, ROUTE_CHANGES, "/api/v1/compose/config", native_compose_config},
     {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/stacks/:", native_remove_stack},
     {METHOD_GET, ROUTE_READS, "/api/v1/secrets", native_secrets},
     {METHOD_GET, ROUTE_SECRETS, "/api/v1/audit", native_audit},

@@ -1,4 +1,4 @@
-/* Stacks by HTTP. A deploy needs the files of a project, so it is not here; PUT /services takes files with `stack:`. */
+/* Stacks by HTTP. compose.c deploys them. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
 #include "wire/gen/stack.h"

@@ -5,7 +5,9 @@
 
 void native_volumes(struct exchange *x)
 {
-    native_ask(x, WIRE_GET_VOLUMES, &(struct get_volumes){0}, native_list);
+    struct get_volumes request = {.stack = target_get(&x->target, "stack")};
+
+    native_ask(x, WIRE_GET_VOLUMES, &request, native_list);
 }
 
 void native_volume(struct exchange *x)

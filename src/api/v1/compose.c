@@ -1,0 +1,234 @@
+/*
+ * Compose files over HTTP. A worker (http/worker.h) reads the file and resolves its images.
+ *
+ * A deploy takes the steps of `kith deploy`: get_stacks for the digests in use, the worker, get_plan, and apply.
+ */
+#include "api/v1/compose_request.h"
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "base/stack_names.h"
+#include "compose/deployment.h"
+#include "compose/model_json.h"
+#include "http/rights.h"
+#include "http/worker.h"
+#include "image/image_inspect.h"
+#include "wire/text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct compose_job {
+    struct arena mem;
+    struct compose_context c;
+    struct compose_request request;
+    struct compose_project project;
+    char *model; /* of `compose config`, as JSON; from malloc() */
+
+    struct stack_list deployed;
+    struct translated services;
+    struct get_plan plan;
+    struct apply apply;
+    json_t *answer;
+};
+
+static void destroy(void *data)
+{
+    struct compose_job *job = data;
+
+    compose_context_deinit(&job->c);
+    free(job->model);
+    json_decref(job->answer);
+    arena_deinit(&job->mem);
+}
+
+/* NULL: the request has been answered. */
+static struct compose_job *begin(struct exchange *x, bool deploys)
+{
+    struct compose_job *job = worker_reserve(x, sizeof(*job), destroy);
+
+    if (!job)
+        return NULL;
+    job->c.mem = &job->mem;
+    return compose_request_read(&job->request, x, deploys, &job->mem) ? job : NULL;
+}
+
+/* NULL: it is still being worked on, or its errors are the answer. */
+static struct compose_job *finished(struct exchange *x)
+{
+    struct compose_job *job = worker_has_ended(x) ? worker_data(x) : NULL;
+
+    if (!job || !job->c.errors_n)
+        return job;
+    answer_error(x, 400, "bad_request", "%s", buf_cstr(&job->c.errors));
+    return NULL;
+}
+
+/* ---- compose config ---- */
+
+static void render(void *data)
+{
+    struct compose_job *job = data;
+
+    if (!compose_load_standalone(&job->project, &job->c, &job->request.file))
+        return;
+    json_t *model = compose_model_json(&job->project, &job->mem);
+
+    job->model = json_dumps(model, JSON_COMPACT);
+    json_decref(model);
+}
+
+void native_compose_config(struct exchange *x)
+{
+    if (!x->worker) {
+        if (begin(x, /* deploys= */ false))
+            worker_start(x, render);
+        return;
+    }
+    const struct compose_job *job = finished(x);
+
+    if (job && job->model)
+        buf_str(answer_json(x), job->model);
+    else if (job)
+        answer_error(x, 500, "internal", "the project cannot be written as JSON");
+}
+
+/* ---- deploy ---- */
+
+static bool inspect(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+                    struct buf *why)
+{
+    (void)arg;
+    return image_inspect(images, count, COMPOSE_INSPECT_TIMEOUT_S, mem, why);
+}
+
+/* The stack keeps its origin, so that commands in its directory still find it. */
+static void translate(void *data)
+{
+    struct compose_job *job = data;
+    struct translate_options *options = &job->request.options;
+    struct compose_resolver resolver = {.run = inspect,
+                                        .deployed =
+                                            job->deployed.stacks_n ? job->deployed.stacks : NULL,
+                                        .pull = job->request.pull};
+
+    if (!compose_load_standalone(&job->project, &job->c, &job->request.file) ||
+        !compose_translate(&job->services, &job->c, &job->project, options) ||
+        !compose_resolve(&job->services, &job->c, &job->project, options, &resolver) ||
+        !compose_deployment(&job->plan, &job->c, &job->project, &job->services, options))
+        return;
+    if (resolver.deployed)
+        job->plan.deployment.origin = resolver.deployed->origin;
+    job->plan.deployment.adopt = true;
+    job->plan.deployment.remove_orphans = job->request.remove_orphans;
+}
+
+static void on_stack(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    struct wire_error err;
+
+    if (kind != WIRE_STACK_LIST ||
+        stack_list_decode(&job->deployed, arena_bytes(&job->mem, payload), &job->mem, &err))
+        answer_error(x, 500, "internal", "the peer's answer cannot be read");
+    else
+        worker_start(x, translate);
+}
+
+static void add_note(json_t *notes, const char *line, struct arena *mem)
+{
+    struct bytes text = wire_text_make(mem, bytes_str(line), 3 * strlen(line));
+
+    json_array_append_new(notes, json_stringn((const char *)text.data, text.len));
+}
+
+static json_t *notes_of(struct compose_job *job)
+{
+    char *rest = arena_str(&job->mem, buf_bytes(&job->c.warnings));
+    json_t *notes = json_array();
+    const struct tree *note;
+
+    for (const char *line; (line = strsep(&rest, "\n")) != NULL && *line;)
+        add_note(notes, line, &job->mem);
+    TREE_EACH (note, job->services.notes)
+        add_note(notes, note->key, &job->mem);
+    return notes;
+}
+
+static void on_applied(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    json_t *items = native_items(x, kind, payload);
+
+    if (!items)
+        return;
+    json_object_update(job->answer, json_array_get(items, 0));
+    json_decref(items);
+    native_answer(x, 202, json_incref(job->answer));
+}
+
+static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    json_t *steps = native_items(x, kind, payload);
+
+    if (!steps)
+        return;
+    job->answer = json_pack("{s:o, s:o}", "plan", steps, "notes", notes_of(job));
+    job->apply = (struct apply){.id = job->apply.id,
+                                .ack = job->apply.ack,
+                                .specs = job->plan.specs,
+                                .specs_n = job->plan.specs_n,
+                                .deployment = &job->plan.deployment};
+    if (job->request.dry_run)
+        native_answer(x, 200, json_incref(job->answer));
+    else
+        native_ask(x, WIRE_APPLY, &job->apply, on_applied);
+}
+
+/* An option such as dry_run must not pass unnoticed in the query. */
+static bool read_query(struct exchange *x, struct apply *ret)
+{
+    json_t *query = native_query(x);
+    size_t known =
+        (size_t)(json_object_get(query, "id") != NULL) + (json_object_get(query, "ack") != NULL);
+    bool good = json_object_size(query) == known;
+
+    if (good)
+        good = native_read_object(x, &apply_struct, ret, query);
+    else
+        answer_error(x, 400, "bad_request",
+                     "the query takes id, ack and timeout: put other options into the body");
+    json_decref(query);
+    return good;
+}
+
+/* The peer checks all permissions later. This one keeps others from making the host contact registries. */
+static void begin_deploy(struct exchange *x)
+{
+    struct bytes stack = x->match.args[0];
+
+    if (!stack_name_ok(stack)) {
+        answer_error(x, 400, "bad_request", STACK_NAME_RULE);
+        return;
+    }
+    if (!rights_need(x, ACCESS_RIGHT_RUN, authority_one(OBJECT_KIND_STACK, stack)))
+        return;
+    struct compose_job *job = begin(x, /* deploys= */ true);
+
+    if (!job || !read_query(x, &job->apply))
+        return;
+    job->request.file.name = arena_str(&job->mem, stack);
+    native_ask(x, WIRE_GET_STACKS, &(struct get_stacks){stack}, on_stack);
+}
+
+void native_deploy(struct exchange *x)
+{
+    if (!x->worker) {
+        begin_deploy(x);
+        return;
+    }
+    const struct compose_job *job = finished(x);
+
+    if (job)
+        native_ask(x, WIRE_GET_PLAN, &job->plan, on_plan);
+}

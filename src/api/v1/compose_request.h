@@ -1,0 +1,21 @@
+#ifndef KITH_API_V1_COMPOSE_REQUEST_H
+#define KITH_API_V1_COMPOSE_REQUEST_H
+/* The JSON body of a request that has a Compose file, with the options of `kith deploy`. */
+#include "compose/standalone.h"
+#include "compose/translate.h"
+#include "http/exchange.h"
+
+#define COMPOSE_REQUEST_LIST_MAX 32u /* profiles, ignored keys, or rules for ports */
+
+struct compose_request {
+    struct standalone_file file;
+    struct translate_options options;
+    bool pull, remove_orphans, dry_run;
+};
+
+/* `deploys`: it may have the options of a deploy; else it may have a name. The result lies in mem. False: the answer
+ * says what is wrong. */
+bool compose_request_read(struct compose_request *ret, struct exchange *x, bool deploys,
+                          struct arena *mem);
+
+#endif

@@ -1,0 +1,28 @@
+#ifndef KITH_HTTP_WORKER_H
+#define KITH_HTTP_WORKER_H
+/*
+ * Work of a request that would block the HTTP thread, such as parsing a large file or asking a registry. It runs in a
+ * thread of its own, at a low priority, which exists only for that time.
+ *
+ * The work has its own data, and must not touch the exchange: the client may go away, and the server may stop, while it
+ * runs. The data are destroyed when both the exchange and the thread have ended.
+ */
+#include "http/exchange.h"
+
+#define WORKERS_MAX 4 /* reserved at once, in the process */
+
+typedef void worker_function(void *data);
+
+/* Sets x->worker, and returns its zeroed data. `destroy` frees what they own, in either thread. NULL: there are too
+ * many, and the answer says so. */
+void *worker_reserve(struct exchange *x, size_t size, worker_function *destroy);
+/* The route's handler is called again afterwards, and has to call worker_has_ended() first. */
+void worker_start(struct exchange *x, worker_function *run);
+/* False: the handler returns, and is called again unless the client has gone. */
+bool worker_has_ended(struct exchange *x);
+/* Not while the work runs. */
+void *worker_data(const struct exchange *x);
+/* For exchange_deinit(). May be given NULL. */
+void worker_release(struct worker *w);
+
+#endif
