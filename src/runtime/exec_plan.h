@@ -25,7 +25,7 @@ bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_a
 bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_argv, char ***ret_env,
                        struct arena *mem);
 
-/* The same for the streams of a container that waits for them (runner/attach.h). False: it does not wait, or not yet. */
+/* The same for the streams of a container that waits for them (runner/attach.h). False: it does not wait yet. */
 bool exec_plan_attach(const struct exec_plan *p, char ***ret_argv, char ***ret_env,
                       struct arena *mem);
 

@@ -11,7 +11,8 @@
 
 #define NAME_FORMAT "out-%020llu"
 #define NAME_LEN    24
-/* Without the beginning of a line, times are kept when a second and so many bytes, or ten seconds, have passed since the last one. */
+/* Without the beginning of a line, times are kept when a second and so many bytes, or ten seconds, have passed 
+ * since the last one. */
 #define TIME_APART_MS 1000
 #define TIME_LONG_MS  10000
 #define TIME_BYTES    16
