@@ -504,6 +504,11 @@ bool control_idle(const struct control *c)
     return true;
 }
 
+kith_time control_grace_end(const struct control *c)
+{
+    return host_grace_end(&c->locals);
+}
+
 bool control_halted(const struct control *c)
 {
     return c->context.halting;

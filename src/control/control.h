@@ -74,6 +74,8 @@ void control_tell(struct control *c, struct turn *t);
 void control_leave(struct control *c, struct turn *t);
 /* True: nothing runs here any more (leave), or all is stopped everywhere (halt). */
 bool control_idle(const struct control *c);
+/* When the last grace period of the instances that are stopping here ends; 0: there is none. */
+kith_time control_grace_end(const struct control *c);
 /* A halt row younger than this start asks the daemon to end once nothing runs. */
 bool control_halted(const struct control *c);
 void control_time(struct control *c, struct turn *t);

@@ -67,13 +67,16 @@ void notify_ready(const struct notify *n)
     tell(n, "READY=1");
 }
 
-void notify_ends(const struct notify *n)
+void notify_ends(struct notify *n)
 {
+    n->stopping = true;
     tell(n, "STOPPING=1");
 }
 
 void notify_turns(struct notify *n, kith_time now_us)
 {
+    if (n->stopping)
+        tell(n, "EXTEND_TIMEOUT_USEC=60000000");
     if (n->every_us <= 0 || now_us < n->next_us)
         return;
     tell(n, "WATCHDOG=1");

@@ -12,6 +12,7 @@ struct notify {
     int fd;             /* to systemd; -1: nobody asked */
     kith_time every_us; /* the watchdog hears so often; 0: there is none */
     kith_time next_us;
+    bool stopping;
 };
 
 /* Reads what systemd put into the environment, of which services get nothing (procenv.h). */
@@ -19,7 +20,8 @@ void notify_open(struct notify *n);
 void notify_close(struct notify *n);
 
 void notify_ready(const struct notify *n);
-void notify_ends(const struct notify *n);
+/* From now on notify_turns() extends systemd's stop timeout, because grace periods may be longer. */
+void notify_ends(struct notify *n);
 /* Called at least twice a second by the thread that is watched. */
 void notify_turns(struct notify *n, kith_time now_us);
 

@@ -27,6 +27,17 @@ void end_leave(struct end *e, kith_time now_us)
     e->at_us = now_us + PEER_END_PATIENCE;
 }
 
+bool end_awaits_instances(const struct end *e)
+{
+    return e->stage == END_LEAVING && e->back_us == 0;
+}
+
+void end_extend(struct end *e, kith_time kill_us)
+{
+    if (e->at_us < kill_us + PEER_END_AFTER_KILL)
+        e->at_us = kill_us + PEER_END_AFTER_KILL;
+}
+
 enum end_stage end_next(struct end *e, kith_time now_us, bool idle)
 {
     switch (e->stage) {

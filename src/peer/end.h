@@ -16,6 +16,8 @@
 /* A leave waits this long for services to stop; then it goes on, and what still runs is left
  * running. */
 #define PEER_END_PATIENCE (120 * KITH_SEC)
+/* It waits longer for an instance with a longer grace period: this long after the instance is due to be killed. */
+#define PEER_END_AFTER_KILL (15 * KITH_SEC)
 
 enum end_stage { END_NONE, END_LEAVING, END_GOODBYE, END_EXIT, END_OVER };
 
@@ -30,6 +32,9 @@ void end_stop(struct end *e); /* services stay, exit at once */
 /* The same, and others hear of it first. Told once more, or told to leave before, it ends at once. */
 void end_pause(struct end *e, kith_time now_us, kith_time back_us);
 void end_leave(struct end *e, kith_time now_us); /* leave or halt; a second one changes nothing */
+bool end_awaits_instances(const struct end *e);
+/* While end_awaits_instances(): an instance is within its grace period until kill_us. */
+void end_extend(struct end *e, kith_time kill_us);
 
 /* Moves on when the stage's condition is met. The caller acts on what it returns: END_GOODBYE: say
  * goodbye now; END_EXIT: end now; END_NONE: nothing to do. Each is returned once. */

@@ -394,6 +394,8 @@ static bool end(struct peer *p, struct turn *t)
 {
     if (control_halted(p->control))
         end_leave(&p->end, t->now_us);
+    if (end_awaits_instances(&p->end))
+        end_extend(&p->end, control_grace_end(p->control));
     switch (end_next(&p->end, t->now_us, control_idle(p->control))) {
     case END_GOODBYE:
         if (p->end.leave || p->end.back_us > 0)

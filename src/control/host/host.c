@@ -515,3 +515,16 @@ bool host_idle(const struct locals *locals)
     }
     return true;
 }
+
+kith_time host_grace_end(const struct locals *locals)
+{
+    kith_time end_us = 0;
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->phase == PHASE_ENDING && !i->killed && i->kill_us > end_us)
+            end_us = i->kill_us;
+    }
+    return end_us;
+}

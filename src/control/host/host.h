@@ -27,5 +27,7 @@ void host_settle(struct place *place, struct locals *locals, struct context *c, 
                  bool all);
 /* No process of this host is left, and whoever waits for that knows. */
 bool host_idle(const struct locals *locals);
+/* See control_grace_end(). */
+kith_time host_grace_end(const struct locals *locals);
 
 #endif

@@ -56,6 +56,8 @@ static void systemd_hears_of_the_start_and_the_end(void **state)
     assert_true(hears(&m, "")); /* it has no watchdog */
     notify_ends(&n);
     assert_true(hears(&m, "STOPPING=1"));
+    notify_turns(&n, 2 * KITH_SEC);
+    assert_true(hears(&m, "EXTEND_TIMEOUT_USEC=60000000"));
     notify_close(&n);
     manager_free(&m);
 }

@@ -64,6 +64,23 @@ static void patience_ends(void **state)
     assert_int_equal(end_next(&e, PEER_END_PATIENCE, false), END_GOODBYE);
 }
 
+static void a_leave_waits_for_a_long_grace_period(void **state)
+{
+    struct end e = {0}, pausing = {0};
+    (void)state;
+    assert_false(end_awaits_instances(&e));
+    end_pause(&pausing, 0, 60 * KITH_SEC);
+    assert_false(end_awaits_instances(&pausing));
+    end_leave(&e, 0);
+    assert_true(end_awaits_instances(&e));
+    end_extend(&e, 10 * KITH_SEC);
+    assert_true(end_deadline(&e) == PEER_END_PATIENCE);
+    end_extend(&e, KITH_HOUR);
+    assert_int_equal(end_next(&e, KITH_HOUR, false), END_NONE);
+    assert_int_equal(end_next(&e, KITH_HOUR + PEER_END_AFTER_KILL, false), END_GOODBYE);
+    assert_false(end_awaits_instances(&e));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -72,6 +89,7 @@ int main(void)
         cmocka_unit_test(who_is_to_be_back_says_so_first),
         cmocka_unit_test(told_twice_it_does_not_wait),
         cmocka_unit_test(patience_ends),
+        cmocka_unit_test(a_leave_waits_for_a_long_grace_period),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
