@@ -49,6 +49,7 @@ programs += {'kith-run': {
         '../runner/end.c',
         '../runner/fetch.c',
         '../runner/files.c',
+        '../runner/guard.c',
         '../runner/hook.c',
         '../runner/lease.c',
         '../runner/measure.c',

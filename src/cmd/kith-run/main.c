@@ -14,7 +14,7 @@
  *
  * The process is its only child; whatever that starts and leaves behind is adopted (subreaper), so
  * all of it can be found and ended: runner/end.h says how. Nothing outlives kith-run: the process dies
- * with it by PDEATHSIG, and kithd sweeps up what the process had started.
+ * with it by PDEATHSIG, and kithd sweeps up what the process had started. With a lease, runner/guard.h does so too.
  *
  * Signals: SIGRTMIN from kithd carries the signal to deliver as its value, 9 meaning everything.
  * Signals sent by hand (TERM, INT, HUP, QUIT, USR1, USR2) are passed on.
@@ -29,6 +29,7 @@
 #include "runner/connect.h"
 #include "runner/container.h"
 #include "runner/end.h"
+#include "runner/guard.h"
 #include "runner/hook.h"
 #include "runner/lease.h"
 #include "runner/measure.h"
@@ -386,6 +387,10 @@ static int prepare(struct run *r, char *why, size_t why_size)
     r->log = outlog_open(r->dir, r->intent.log_file_bytes, r->intent.log_files);
     if (r->log == NULL) { /* people may ask for its output as soon as it is said to run */
         snprintf(why, why_size, "cannot write output into %s: %s", r->dir, strerror(errno));
+        return CHILD_HOST;
+    }
+    if (r->intent.lease_us != 0 && !guard_start(r->dir, &r->intent.instance)) {
+        snprintf(why, why_size, "cannot start kith-guard: %s", strerror(errno));
         return CHILD_HOST;
     }
     int rc = secrets_begin(&r->secrets, &r->intent, &r->mem, why, why_size);
