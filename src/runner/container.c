@@ -127,6 +127,7 @@ static int make_folder(struct start *s)
     mkdir(arena_printf(s->mem, "%s/boxes", s->data), 0711);
     if (mkdir(s->box->dir, 0711) != 0 ||
         mkdir(arena_printf(s->mem, "%s/root", s->box->dir), 0755) != 0 ||
+        mkdir(arena_printf(s->mem, "%s/" CONTAINER_ETC, s->box->dir), 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/runc", s->box->dir), 0755) != 0)
         return fail(s, CHILD_HOST, s->box->dir);
     s->writable = ".";
@@ -245,6 +246,7 @@ static int write_config(const struct start *s)
         .cgroup = cgroup,
         .netns = s->network.netns,
         .resolv_conf = s->network.resolv_conf,
+        .owns_resolv_conf = s->network.owns_resolv_conf,
         .secrets = runsecrets_have_files(s->box->secrets)
                        ? runsecrets_folder(&s->intent->instance, s->mem)
                        : NULL,

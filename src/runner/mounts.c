@@ -248,10 +248,11 @@ static int prepare_hostname(struct preparation *p, struct container_mount *m)
 {
     struct bytes line = bytes_str(
         arena_printf(p->mem, BYTES_FMT "\n", BYTES_ARG(p->order->intent->container.hostname)));
+    const char *dir = arena_printf(p->mem, "%s/" CONTAINER_ETC, p->order->box);
     *m = (struct container_mount){bytes_str("/etc/hostname"), "bind",
-                                  arena_printf(p->mem, "%s/hostname", p->order->box), "bind"};
-    if (rundir_write(p->order->box, "hostname", line, /* sync= */ false) != 0 ||
-        chmod(m->source, 0644) != 0)
+                                  arena_printf(p->mem, "%s/hostname", dir),
+                                  p->order->intent->container.read_only ? "bind,ro" : "bind"};
+    if (rundir_write(dir, "hostname", line, /* sync= */ false) != 0 || chmod(m->source, 0644) != 0)
         return fail(p, CHILD_HOST, "cannot write", m->source);
     return 0;
 }

@@ -3,6 +3,7 @@
 #include "network/network_range.h"
 #include "os/procfs.h"
 #include "runner/child.h"
+#include "runtime/container.h"
 #include "runtime/netdev.h"
 #include "runtime/portmap.h"
 #include "runtime/resolv_conf.h"
@@ -127,7 +128,9 @@ static int write_resolv_conf(struct container_network *ret, const struct network
         ret->resolv_conf = arena_printf(mem, "%s/" RESOLV_CONF_COPY, data);
         return resolv_conf_follow(data, /* create= */ true);
     }
+    dir = arena_printf(mem, "%s/" CONTAINER_ETC, dir);
     ret->resolv_conf = arena_printf(mem, "%s/resolv.conf", dir);
+    ret->owns_resolv_conf = true;
     resolv_conf_read(&host);
     resolv_conf_write(&text, net, buf_bytes(&host));
     int error = rundir_write(dir, "resolv.conf", buf_bytes(&text), /* sync= */ false) != 0 ||

@@ -16,6 +16,7 @@ struct container_network {
     int fd;                  /* of the namespace; -1: it has the host's */
     const char *netns;       /* a path to it, while fd is open; NULL: likewise */
     const char *resolv_conf; /* the file that it mounts */
+    bool owns_resolv_conf;
 };
 
 /* `data` is kithd's data directory, and `dir` the container's. 0, or CHILD_HOST with the reason in *why. */

@@ -161,9 +161,13 @@ static void put_user(struct buf *out, const struct container_plan *p)
     /* In a network of its own a sysctl opens the low ports, which also holds after the program changes its user. */
     uint64_t held = u->uid == 0 ? bounding : p->netns ? 0 : bounding & CAPABILITY_NET_BIND_SERVICE;
 
-    buf_printf(out, "\"user\":{\"uid\":%u,\"gid\":%u,\"additionalGids\":[", u->uid, u->gid);
-    for (unsigned i = 0; i < u->groups_n; i++)
-        buf_printf(out, "%s%u", i ? "," : "", u->groups[i]);
+    /* The primary group is a supplementary one too, as after a login: a setgid program must not be able to drop it. */
+    buf_printf(out, "\"user\":{\"uid\":%u,\"gid\":%u,\"additionalGids\":[%u", u->uid, u->gid,
+               u->gid);
+    for (unsigned i = 0; i < u->groups_n; i++) {
+        if (u->groups[i] != u->gid)
+            buf_printf(out, ",%u", u->groups[i]);
+    }
     buf_str(out, "]},\"capabilities\":{");
     put_capabilities(out, "bounding", bounding);
     buf_byte(out, ',');
@@ -295,7 +299,7 @@ static void put_mounts(struct buf *out, const struct container_plan *p)
     put_one(out, "/sys/fs/cgroup", "cgroup", "cgroup", arena_printf(&mem, "relatime,%s", system));
     put_one(out, CONTAINER_INIT, "bind", p->init, "bind,ro,nosuid");
     put_one(out, "/etc/resolv.conf", "bind", p->resolv_conf ? p->resolv_conf : "/etc/resolv.conf",
-            "bind,ro");
+            p->owns_resolv_conf && !spec->read_only ? "bind,rw,nosuid,nodev" : "bind,ro");
     for (uint32_t i = 0; i < p->mounts_n; i++)
         put_mount(out, &p->mounts[i]);
     if (p->secrets)

@@ -15,6 +15,8 @@
 
 #define CONTAINER_INIT                                                                             \
     "/dev/kith-init" /* where it finds kith-init: no file of the image is in the way */
+/* In the container's directory: files that it can change, with their modes. The host's users must not reach them. */
+#define CONTAINER_ETC        "etc"
 #define CONTAINER_WRITABLE   "writable" /* below DATA: the layers that outlast a run, by instance */
 #define CONTAINER_GROUPS_MAX 64
 
@@ -44,10 +46,11 @@ struct container_plan {
     const struct run_intent *intent;
     const struct image_config *image;
     const struct container_user *user;
-    const char *root;   /* its files, mounted */
-    const char *init;   /* kith-init, a file of this host that it sees */
-    const char *cgroup; /* as runc wants it */
-    const char *netns;  /* the path of its network namespace; "": a new one; NULL: the host's */
+    const char *root;      /* its files, mounted */
+    const char *init;      /* kith-init, a file of this host that it sees */
+    const char *cgroup;    /* as runc wants it */
+    const char *netns;     /* the path of its network namespace; "": a new one; NULL: the host's */
+    bool owns_resolv_conf; /* no other container sees that file, so this one may change it */
     const char *resolv_conf; /* the file that it sees as /etc/resolv.conf; NULL: the host's */
     const struct container_mount *mounts; /* each after the ones that it is inside of */
     uint32_t mounts_n;

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Container settings and mounts, as a program inside sees them."""
 import os
+import pathlib
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
@@ -47,10 +49,11 @@ mounts: [{tmpfs: /scratch, options: size=1m}]""")
     expect("/dev/shm", inside("echo $(( $(stat -fc '%b * %S' /dev/shm) ))"), str(128 << 20))
     expect("limits", inside("ulimit -Sn; ulimit -Hn; cat /proc/sys/kernel/shmmni /proc/self/oom_score_adj").split(), ["500", "600", "77",
                                                                                                                       "300"])
-    expect("groups", inside("id -G").split(), ["0", "50", "4000"])
+    expect("groups", inside("grep Groups /proc/self/status").split()[1:], ["0", "50", "4000"])
     expect("privileges", inside("grep -e CapEff -e NoNewPrivs /proc/self/status").split()[1::2], ["0000000000000001", "1"])
     expect("the device", inside("head -c 3 /dev/nothing | tr '\\0' x"), "xxx")
     expect("writes", inside("touch /x 2>/dev/null || echo refused; touch /scratch/x && echo written").split(), ["refused", "written"])
+    expect("/etc/hostname", inside("touch /etc/hostname 2>/dev/null || echo refused"), "refused")
 
 
 def the_program_can_be_process_one(cluster):
@@ -115,6 +118,36 @@ def a_check_fails_after_its_start_period(cluster):
         raise Failed("it was restarted")
 
 
+def nothing_with_a_lease_survives_its_runner(cluster):
+    """While kithd is down, a killed kith-run takes along a process 1 that changed its user, and a program's children."""
+    peer, path = cluster.peers[0], pathlib.Path(cluster.folder, "plain.yaml")
+    start(cluster, "leased", "partition: quorum\ncontainer: {init: false}\nstop: {grace: 1s}",
+          program="[busybox, su, web, -c, 'exec env -i sleep 1000']")
+    path.write_text("service: plain\npartition: quorum\nrun: {exec: [/bin/sh, -c, 'sleep 1000 & wait']}\n")
+    peer.kith("apply", str(path))
+    boxed, shell = instance(cluster, "leased")["pid"], wait("the program", lambda: instance(cluster, "plain").get("pid"), 60)
+    child = int(wait("its child", pathlib.Path("/proc/%d/task/%d/children" % (shell, shell)).read_text, 60))
+    wait("another user", lambda: status(boxed)["Uid"].split()[0] != "0", 60)
+    peer.kill()
+    try:
+        for pid in (boxed, shell):
+            os.kill(int(status(pid)["PPid"]), signal.SIGKILL)
+        for name, pid in (("process 1", boxed), ("the child", child)):
+            wait(name + " to be killed", lambda pid=pid: status(pid).get("State", "Z")[0] == "Z", 30)
+    finally:
+        peer.start("--insecure")
+    wait("the container to run again", lambda: instance(cluster, "leased").get("pid") not in (None, 0, boxed), 90)
+    peer.kith("stop", "leased", "plain")  # the cluster's end kills the guards too
+    wait("both to stop", lambda: not any(instance(cluster, name).get("pid") for name in ("leased", "plain")), 60)
+
+
+def status(pid):
+    try:
+        return dict(line.split(":\t", 1) for line in pathlib.Path("/proc/%d/status" % pid).read_text().splitlines() if ":\t" in line)
+    except OSError:
+        return {}
+
+
 def main():
     images.need()
     with Cluster(1, net="127.2.140", secure=False) as cluster:
@@ -127,7 +160,8 @@ def main():
         cluster.wait_alive(30)
         return story(*on(cluster, settings_reach_the_program, the_program_can_be_process_one, a_shell_waits_for_input,
                          output_can_be_reopened_without_root, slot_volumes_begin_with_the_image, a_subpath_stays_in_its_volume,
-                         host_paths_are_created_and_read_only_below, a_check_fails_after_its_start_period))
+                         host_paths_are_created_and_read_only_below, a_check_fails_after_its_start_period,
+                         nothing_with_a_lease_survives_its_runner))
 
 
 if __name__ == "__main__":
