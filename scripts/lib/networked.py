@@ -59,9 +59,11 @@ class NetworkedPeer(Peer):
     """A kithd in the namespace of its host. `prefix` is put before its command, such as ["env", "PATH=..."]."""
 
     prefix: list[str] = []
+    kithd = ""  # another program than the cluster's
 
     def command(self, *flags: str) -> list[str]:
-        return list(self.cluster.hosts.command(self.number, self.prefix + super().command(*flags)))
+        program, *words = super().command(*flags)
+        return list(self.cluster.hosts.command(self.number, [*self.prefix, self.kithd or program, *words]))
 
 
 class NetworkedCluster(Cluster):

@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """Private networks on three hosts in namespaces: names, isolation, published ports, failover and firewalls."""
+import contextlib
 import os
+import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -305,37 +308,87 @@ def other_firewalls(cluster):
     reaches(cluster, web, db, "shop-db")
 
 
-def daemons_restart_under_traffic(cluster):
-    """No request fails while each kithd is killed or terminated and started again."""
+@contextlib.contextmanager
+def traffic(cluster):
+    """Meanwhile no request fails, between containers on different hosts or through a published port, and no container restarts."""
     cluster.wait_healthy(60)
-    web, db, before = at(cluster, "web"), resolve(cluster, "web", "db"), one(cluster, "shop-db")["pid"]
+    db = resolve(cluster, "web", "db")
+    routes = [(at(cluster, "web"), db, 80), (at(cluster, "vault"), db, 80), *((cluster.outside, p.addr, 8080) for p in cluster.peers)]
     results, stop = [], threading.Event()
 
-    def call():
-        while not stop.wait(0.01):
-            results.append(cluster.get(web, db, path="/ok", seconds=20))
-            results.append(cluster.get(cluster.outside, cluster.address(3), 8080, path="/ok", seconds=20))
+    def pids():
+        return {s["name"]: [i["pid"] for i in cluster.instances(s["name"])] for s in cluster.peers[0].ask("services")}
 
-    caller = threading.Thread(target=call)
-    caller.start()
-    try:
+    def call():
+        while not stop.wait(0.02):
+            results.extend((to, cluster.get(place, to, port, path="/ok", seconds=20)) for place, to, port in routes)
+
+    before, caller = pids(), threading.Thread(target=call)
+    with contextlib.closing(Echo(at(cluster, "shop-db"), 7000, "db")), connected(at(cluster, "web"), db, 7000, seconds=20) as held:
+        caller.start()
+        try:
+            yield
+            expect("DNS afterwards", resolve(cluster, "web", "db"), db)
+        finally:
+            stop.set()
+            caller.join()
+        expect("a connection that was open all the time", talk(held), "db")
+    expect("responses of %d" % len(results), set(results), {(to, "ok") for _, to, _ in routes})
+    expect("the containers' processes", {name: found for name, found in pids().items() if found},
+           {name: found for name, found in before.items() if found})
+
+
+def restart(cluster, peer, number, meanwhile=lambda: None):
+    peer.signal(number)
+    peer.wait_end(60)
+    cluster.wait_alive(60, [p for p in cluster.peers if p is not peer])
+    meanwhile()
+    start(peer)
+    cluster.wait_alive(60)
+    cluster.wait_healthy(60)
+
+
+def daemons_restart_under_traffic(cluster):
+    """No request fails while each kithd is killed or terminated and started again."""
+    db = resolve(cluster, "web", "db")
+
+    def names_stay():
+        with open("/proc/%d/root/etc/hosts" % one(cluster, "web")["pid"], encoding="utf-8") as hosts:
+            expect("/etc/hosts has db while kithd is down", "%s db\n" % db in hosts.read(), True)
+
+    with traffic(cluster):
         for peer, number in zip(cluster.peers, (signal.SIGKILL, signal.SIGKILL, signal.SIGTERM)):
-            others = [p for p in cluster.peers if p is not peer]
-            peer.signal(number)
-            peer.wait_end(60)
-            cluster.wait_alive(60, others)
-            if peer.number == 1:
-                with open("/proc/%d/root/etc/hosts" % one(cluster, "web")["pid"], encoding="utf-8") as hosts:
-                    expect("/etc/hosts has db while kithd is down", "%s db\n" % db in hosts.read(), True)
-            start(peer)
-            cluster.wait_alive(60)
-            cluster.wait_healthy(60)
-        expect("DNS afterwards", resolve(cluster, "web", "db"), db)
-    finally:
-        stop.set()
-        caller.join()
-    expect("responses of %d" % len(results), set(results), {"ok"})
-    expect("the database's process", one(cluster, "shop-db")["pid"], before)
+            restart(cluster, peer, number, names_stay)
+
+
+def install(cluster, peer, version=None):
+    """Puts the programs into the host's own directory as dpkg does, by renaming. `version` replaces the one in them."""
+    directory = pathlib.Path(peer.data + ".bin")
+    directory.mkdir(exist_ok=True)
+    built = cluster.kith("--version").split()[1].encode()
+    for name in ("kithd", "kith-run", "kith-init", "kith-image"):
+        program = pathlib.Path(cluster.program(name)).read_bytes()
+        (directory / "new").write_bytes(program.replace(built + b"\0", version.encode() + b"\0") if version else program)
+        (directory / "new").chmod(0o755)
+        (directory / "new").rename(directory / name)
+    peer.kithd = str(directory / "kithd")
+
+
+def daemons_are_upgraded_under_traffic(cluster):
+    """No request fails while each host gets other programs, and the new ones manage the old containers."""
+    version = re.sub(r"\d", "9", cluster.kith("--version").split()[1])
+    with traffic(cluster):
+        for peer in cluster.peers:
+            install(cluster, peer, version)
+            expect("the old program", os.readlink("/proc/%d/exe" % peer.pid), peer.kithd + " (deleted)")
+            restart(cluster, peer, signal.SIGTERM)
+            expect("the versions", [p.ask("info")["version"] == version for p in cluster.peers],
+                   [p.number <= peer.number for p in cluster.peers])
+    expect("a command in an old container", cluster.execute("web", "wget", "-qO-", "http://db/ok"), "ok")
+    before = one(cluster, "shop-db")["pid"]
+    cluster.peers[0].kith("restart", "shop-db")
+    wait("a new container", lambda: one(cluster, "shop-db")["pid"] != before, 90)
+    reaches(cluster, at(cluster, "web"), resolve(cluster, "web", "db"), "shop-db")
 
 
 def failover(cluster):
@@ -378,10 +431,12 @@ def main():
     with NetworkedCluster(3) as cluster:
         cluster.before = [kernel_state(cluster, p) for p in cluster.peers]
         for peer in cluster.peers:
+            install(cluster, peer)
             start(peer)
         cluster.wait_alive(60)
         steps = [nothing_without_private_networks, names_and_addresses, isolation, published_ports, port_conflicts, none_and_service,
-                 mesh_and_ingress, other_firewalls, daemons_restart_under_traffic, failover, nothing_stays]
+                 mesh_and_ingress, other_firewalls, daemons_restart_under_traffic, daemons_are_upgraded_under_traffic, failover,
+                 nothing_stays]
         status = story(*on(cluster, *[s for s in steps if not sys.argv[1:] or s.__name__ in sys.argv[1:]]))
         if status:
             cluster.show_logs()
