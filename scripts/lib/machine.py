@@ -13,12 +13,13 @@ import time
 
 from cluster import Failed, Skipped
 
-SIZE_MIB = 2048
-MEMORY_MIB = 768
+SIZE_MIB = 3072
+MEMORY_MIB = 1536
 BOOT_S = 900  # emulated, on a machine with other work
 KVM_BOOT_S = 60  # some machines offer KVM and cannot: then the kernel stands still, before or after its first lines
 PROGRAMS = ["qemu-system-x86_64", "mmdebstrap", "mkfs.ext4"]
-PACKAGES = ["systemd-sysv", "udev", "dbus", "iproute2", "procps", "linux-image-cloud-amd64"]
+PACKAGES = ["systemd-sysv", "udev", "dbus", "iproute2", "procps", "linux-image-cloud-amd64",
+            "docker.io", "apparmor", "busybox-static", "curl", "haproxy", "nftables", "runc", "skopeo", "umoci", "wireguard-tools"]
 
 # What the image has beside Debian's packages: path, text.
 FILES = {
@@ -56,6 +57,7 @@ AT_THE_END = """cp "$1"/boot/vmlinuz-* "$FOLDER/kernel"
 cp "$1"/boot/initrd.img-* "$FOLDER/initrd"
 cp -r "$FOLDER/files/." "$1/"
 chroot "$1" systemctl enable card orders
+chroot "$1" systemctl disable docker.service docker.socket containerd.service haproxy.service
 chroot "$1" systemctl mask e2scrub_reap.service getty@tty1.service serial-getty@ttyS0.service
 mkdir -p "$1/var/log/journal"
 """
@@ -180,3 +182,14 @@ class Machine:
         self.channel.sendall(("(%s\n) </dev/null 2>&1; echo \"status=$?=end\"\n" % command).encode())
         said, _, status = self.hear(b"=end\n", seconds).rpartition("status=")
         return int(status), said
+
+    def do(self, command: str, seconds: float = 240) -> str:
+        """The output of a command that has to succeed."""
+        status, said = self.run(command, seconds)
+        if status:
+            raise Failed("%s: status %d: %s" % (command, status, said[-800:]))
+        return said.strip()
+
+    def reboot(self) -> None:
+        self.channel.sendall(b"systemctl reboot\n")
+        self.wait_boot()
