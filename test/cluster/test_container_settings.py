@@ -3,6 +3,7 @@
 import os
 import pathlib
 import signal
+import socket
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
@@ -141,6 +142,21 @@ def nothing_with_a_lease_survives_its_runner(cluster):
     wait("both to stop", lambda: not any(instance(cluster, name).get("pid") for name in ("leased", "plain")), 60)
 
 
+def containers_start_under_systemd(cluster):
+    """A kithd that reports to systemd starts containers: runc would wait for them to report too."""
+    peer, path = cluster.peers[0], os.path.join(cluster.folder, "notify")
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        systemd.bind(path)
+        systemd.settimeout(60)
+        peer.kill()
+        os.environ["NOTIFY_SOCKET"] = path
+        peer.start("--insecure")
+        del os.environ["NOTIFY_SOCKET"]
+        expect("its report", systemd.recv(100), b"READY=1")
+        inside = start(cluster, "supervised", "mounts: [{slot: data, at: /data}]")
+        expect("the variable in the container", inside("echo $NOTIFY_SOCKET"), "")
+
+
 def status(pid):
     try:
         return dict(line.split(":\t", 1) for line in pathlib.Path("/proc/%d/status" % pid).read_text().splitlines() if ":\t" in line)
@@ -161,7 +177,7 @@ def main():
         return story(*on(cluster, settings_reach_the_program, the_program_can_be_process_one, a_shell_waits_for_input,
                          output_can_be_reopened_without_root, slot_volumes_begin_with_the_image, a_subpath_stays_in_its_volume,
                          host_paths_are_created_and_read_only_below, a_check_fails_after_its_start_period,
-                         nothing_with_a_lease_survives_its_runner))
+                         nothing_with_a_lease_survives_its_runner, containers_start_under_systemd))
 
 
 if __name__ == "__main__":

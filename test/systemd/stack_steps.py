@@ -120,7 +120,7 @@ def answers(one, place, address, who):
 
 
 def deploy(one, flags=""):
-    one.do("kith deploy -f /packages/compose.yaml " + flags, 700)
+    one.do("kith deploy -f /packages/compose.yaml --timeout %ds %s" % (PATIENCE_S, flags), 2 * PATIENCE_S)
 
 
 def instance(one, service):
@@ -174,6 +174,8 @@ def stack_beside_docker(one):
     one.do("systemctl restart docker", PATIENCE_S)
     check_docker(one)
     check_stack(one)
+    # With one CPU, a child of low priority has not exited yet when kithd reads its answer.
+    wait("kithd to reap its children", lambda: "Z" not in one.do("ps -o stat= --ppid $(systemctl show -P MainPID kithd)"), 60, 1)
 
 
 def second_host(one):

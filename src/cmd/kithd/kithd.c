@@ -411,7 +411,6 @@ static int run(struct daemon *d)
     log_line(LOG_INFO_, "kithd " KITH_VERSION ": %s, node %s, on %s", d->flags.name,
              ulid_text(&d->identity.id).s, d->flags.bind);
     d->parts.signal_fd = d->signal_fd;
-    notify_open(&d->notify);
     d->parts.notify = &d->notify;
     d->parts.back_us = d->flags.back_us;
     d->parts.data = d->flags.data;
@@ -469,6 +468,7 @@ int main(int argc, char **argv)
         log_set_level(d.flags.log_level);
         if (d.flags.twice != NULL)
             log_line(LOG_WARN_, "%s is given more than once: the last one counts", d.flags.twice);
+        notify_open(&d.notify);
         raise_limits(&d);
         shape_heap();
         zsys_handler_set(NULL); /* signals are the loop's */

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/queue.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 struct wish {
@@ -93,7 +94,9 @@ static void start(struct sizes *s)
         }
         s->walker = spawned.process;
         s->fd = answer[0];
-        pollset_add_fd(s->set, &s->item, s->fd, /* tell= */ NULL, /* arg= */ NULL);
+        /* The answer comes before the exit, and only an exited process can be reaped. */
+        pollset_add_fd(s->set, &s->item, s->walker.pidfd >= 0 ? s->walker.pidfd : s->fd,
+                       /* tell= */ NULL, /* arg= */ NULL);
     }
 }
 
@@ -130,6 +133,8 @@ void sizes_turn(struct sizes *s)
     r->event.sized = (struct event_sized){.instance = STAILQ_FIRST(&s->wishes)->instance,
                                           .bytes = strtoull(text, NULL, 10)};
     mail_send(s->pipe, r);
+    (void)waitid(P_PID, (id_t)s->walker.pid, &(siginfo_t){0},
+                 WEXITED | WNOWAIT); /* without a pidfd */
     end_walker(s);
     drop_first(s);
     start(s);
