@@ -7,6 +7,7 @@
 #include "wire/gen/audit.h"
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
+#include "wire/gen/graph.h"
 #include "wire/gen/holder.h"
 #include "wire/gen/image.h"
 #include "wire/gen/rotation.h"
