@@ -312,13 +312,13 @@ static void list_references(struct buf *all, const struct context *c, const stru
         add_reference(all, volumes->items[k].incoming);
     }
     while (state_walk(t->state, TABLE_ID_SPEC, &row)) {
-        struct service_spec spec;
+        struct spec_row version;
         struct arena mem = {0};
         struct wire_error err;
-        bool readable = service_spec_decode(&spec, row.value, &mem, &err) == 0;
+        bool readable = spec_row_decode(&version, row.value, &mem, &err) == 0;
 
-        for (uint32_t k = 0; readable && k < spec.container.mounts_n; k++) {
-            const struct mount_spec *m = &spec.container.mounts[k];
+        for (uint32_t k = 0; readable && k < version.spec.container.mounts_n; k++) {
+            const struct mount_spec *m = &version.spec.container.mounts[k];
 
             add_reference(all, m->content);
             if (!volumes_find(volumes, m->volume))

@@ -1,4 +1,5 @@
 #include "base/rng.h"
+#include "control/storage/stored_rows.h"
 #include "control/storage/volume_move.h"
 #include "volume_disks.h"
 #include "world.h"
@@ -368,6 +369,33 @@ static void test_a_volume_never_has_two_homes_or_loses_a_write(void **state)
         run_seed(seed);
 }
 
+static void test_the_sweep_keeps_the_files_that_a_version_ships(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct context *c = &w->nodes[0].control->context;
+    struct bytes used = bytes_str(arena_printf(&w->kept, "%064d", 1));
+    struct bytes unused = bytes_str(arena_printf(&w->kept, "%064d", 2));
+    struct service_spec spec = mounting(w, "web", 1, "");
+    struct turn t = world_begin(&w->nodes[0]);
+    struct stored_row row = {.bytes = 1};
+
+    stored_rows_write(c, &t, used, &row);
+    stored_rows_write(c, &t, unused, &row);
+    world_finish(&w->nodes[0], &t);
+    spec.container.mounts =
+        &(struct mount_spec){.kind = MOUNT_KIND_CONTENT, .at = bytes_str("/a"), .content = used};
+    spec.container.mounts_n = 1;
+    world_apply(w, 0, &spec, 1);
+    assert_true(world_done(w));
+    world_pass(w, BLOBS_KEEP + 3 * BLOBS_SWEEP);
+    t = world_begin(&w->nodes[0]);
+    assert_false(stored_rows_read(&t, &c->self, unused, &row));
+    assert_true(stored_rows_read(&t, &c->self, used, &row));
+    world_finish(&w->nodes[0], &t);
+    finish(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -381,6 +409,7 @@ int main(void)
         cmocka_unit_test(test_a_home_needs_no_majority_and_a_change_does),
         cmocka_unit_test(test_only_an_unmounted_volume_is_removed),
         cmocka_unit_test(test_a_service_cannot_mount_volumes_of_two_hosts),
+        cmocka_unit_test(test_the_sweep_keeps_the_files_that_a_version_ships),
         cmocka_unit_test(test_a_volume_never_has_two_homes_or_loses_a_write),
     };
 
