@@ -3,12 +3,14 @@
 
 #include "../daemon/rig.h"
 #include "runtime/confine.h"
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -90,6 +92,71 @@ static void v2_has_one_group_for_all(void **state)
     assert_true(confine_ran_out(&c));
     rig_remove(root);
     free(root);
+}
+
+/* What the kernel does with writes to cgroup.subtree_control, which plain files do not (cgroup-v2.rst). */
+static struct {
+    bool simulated;
+    int busy_writes;    /* so many fail, because a process is in the group itself */
+    const char *absent; /* a write that names this controller fails as a whole */
+    char enabled[64];
+} kernel;
+
+ssize_t write(int fd, const void *data, size_t len)
+{
+    if (!kernel.simulated || len == 0 || *(const char *)data != '+')
+        return syscall(SYS_write, fd, data, len);
+    if (kernel.busy_writes > 0) {
+        kernel.busy_writes--;
+        errno = EBUSY;
+        return -1;
+    }
+    if (kernel.absent != NULL && memmem(data, len, kernel.absent, strlen(kernel.absent)) != NULL) {
+        errno = ENOENT;
+        return -1;
+    }
+    size_t used = strlen(kernel.enabled);
+    snprintf(kernel.enabled + used, sizeof kernel.enabled - used, "%.*s;", (int)len,
+             (const char *)data);
+    return (ssize_t)len;
+}
+
+/* Limits memory in the scope of a host with systemd. Returns the controllers that were enabled for that. */
+static const char *limit_memory_in_scope(int busy_writes, const char *absent)
+{
+    char *root = rig_folder(), why[256] = "";
+    struct confined c;
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/proc/self/cgroup", "0::/\n");
+    put(root, "/run/systemd/system/unit", "");
+    put(root, "/sys/fs/cgroup/cgroup.controllers", "memory pids\n");
+    put(root, "/sys/fs/cgroup/system.slice/kith-instances.scope/cgroup.procs", "");
+    kernel.busy_writes = busy_writes;
+    kernel.absent = absent;
+    kernel.enabled[0] = '\0';
+    kernel.simulated = true;
+    int rc = confine_make(&c, root, &(struct usage_limits){.memory_bytes = 64 << 20}, "a", why,
+                          sizeof why);
+    kernel.simulated = false;
+    if (rc != 0)
+        fail_msg("%s", why);
+    assert_file(root, "/sys/fs/cgroup/system.slice/kith-instances.scope/a/memory.max", "67108864");
+    rig_remove(root);
+    free(root);
+    return kernel.enabled;
+}
+
+static void a_runner_that_is_still_in_the_scopes_top_group_is_waited_for(void **state)
+{
+    (void)state;
+    assert_string_equal(limit_memory_in_scope(3, NULL), "+cpu +memory +pids;");
+    assert_int_equal(kernel.busy_writes, 0);
+}
+
+static void a_missing_controller_does_not_fail_the_other_limits(void **state)
+{
+    (void)state;
+    assert_string_equal(limit_memory_in_scope(0, "+cpu"), "+memory;+pids;");
 }
 
 static void the_group_above_is_idle_while_all_that_run_in_it_are(void **state)
@@ -210,6 +277,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(v1_has_a_group_for_each_limit_below_the_daemons),
         cmocka_unit_test(v2_has_one_group_for_all),
+        cmocka_unit_test(a_runner_that_is_still_in_the_scopes_top_group_is_waited_for),
+        cmocka_unit_test(a_missing_controller_does_not_fail_the_other_limits),
         cmocka_unit_test(the_group_above_is_idle_while_all_that_run_in_it_are),
         cmocka_unit_test(what_a_host_cannot_limit_it_says),
         cmocka_unit_test(who_needs_more_memory_is_killed_and_that_is_known),
