@@ -73,6 +73,8 @@ kith_daemon_sources = files(
     'transfer/bypass.c',
     'transfer/flow.c',
     'transfer/folder.c',
+    'transfer/image_relay.c',
+    'transfer/image_tasks.c',
     'transfer/lend.c',
     'transfer/move.c',
     'transfer/program.c',

@@ -21,14 +21,26 @@
 #define REFUSED_SECONDS 600 /* one that is too large is not fetched again so soon */
 #define MEBIBYTE        (1u << 20)
 
+static char last_line[2 * TOOL_SAID_MAX];
+
 void fetch_say(const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    vprintf(format, args);
+    vsnprintf(last_line, sizeof last_line, format, args);
     va_end(args);
-    putchar('\n');
+    puts(last_line);
     fflush(stdout);
+}
+
+const char *fetch_last_line(void)
+{
+    return last_line;
+}
+
+const char *fetch_peer_error(struct fetch *f)
+{
+    return f->peer_error != NULL ? arena_printf(&f->mem, " (%s)", f->peer_error) : "";
 }
 
 int fetch_fail(const struct fetch *f, const char *verb)
@@ -152,7 +164,7 @@ static int judge(struct fetch *f, struct tool *t, enum tool_end end)
         fetch_say("%s has no variant for this host's CPU architecture", f->what);
         return FETCH_HOST;
     }
-    fetch_say("no %s: %s", f->what, logfmt_message(t->said));
+    fetch_say("no %s%s: %s", f->what, fetch_peer_error(f), logfmt_message(t->said));
     return is_passing(t) || t->status == FETCH_ELSEWHERE ? FETCH_HOST : FETCH_WRONG;
 }
 
@@ -186,10 +198,13 @@ int fetch_patiently(struct fetch *f, struct tool *t)
             until_us = clock_now_us() + FETCH_PATIENCE_US;
         if (end != TOOL_FAILED || !is_passing(t) || clock_now_us() + wait_us > until_us)
             return judge(f, t, end);
-        fetch_say("waits for %s: %s; tries again in %d s", f->what, logfmt_message(t->said),
-                  (int)(wait_us / KITH_SEC));
+        fetch_say("waits for %s%s: %s; tries again in %d s", f->what, fetch_peer_error(f),
+                  logfmt_message(t->said), (int)(wait_us / KITH_SEC));
         usleep((useconds_t)wait_us);
         wait_us = kith_time_min(2 * wait_us, AGAIN_MAX_US);
+        int rc = f->other_source != NULL ? f->other_source(f) : FETCH_LATER;
+        if (rc != FETCH_LATER)
+            return rc;
     }
 }
 

@@ -26,11 +26,23 @@ struct fetch {
     /* The folder that is filled; what comes packed is in `layout`, and is unpacked into `root`. */
     char fresh[PATH_MAX], layout[PATH_MAX + 16], root[PATH_MAX + 16];
     const char *doing;
+    bool without_registry; /* nothing waits for the image, so it is not worth a pull */
+    /* Tried between two attempts of fetch_patiently(). Returns as image_peers_fetch(); may be NULL. */
+    int (*other_source)(struct fetch *f);
+    const char
+        *peer_error; /* why the last host that was asked did not send it; NULL: none has failed */
+    const char *useless_peers; /* the ids of the hosts that are not asked again; may be NULL */
     struct arena mem;
 };
 
 /* A line for kith-run. */
 void fetch_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* The last of those lines. */
+const char *fetch_last_line(void);
+
+/* f->peer_error as the end of a message; empty if there is none. */
+const char *fetch_peer_error(struct fetch *f);
 
 /* Runs t, whose `folder` it fills. `doing` is what people read: "unpacks". Says what went wrong. */
 int fetch_step(struct fetch *f, const char *doing, struct tool *t);

@@ -21,6 +21,7 @@
 struct inspection {
     struct image_facts *image;
     unsigned timeout_s;
+    bool with_config;
     pid_t pid;
     int out, err;
     const char *failure;
@@ -205,20 +206,21 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
     for (size_t i = 0; i < n; i++) {
         struct bytes raw = finish(&group[i], &json, mem);
 
-        if (json) {
+        group[i].with_config = group[i].with_config && json;
+        if (json)
             read_manifest(group[i].image, raw, json, mem);
+        if (group[i].with_config)
             start(&group[i], /* config= */ true, mem);
-        } else {
-            group[i].out = group[i].err = -1;
-        }
         json_decref(json);
     }
     for (size_t i = 0; i < n; i++) {
         struct inspection *x = &group[i];
 
-        (void)finish(x, &json, mem);
-        read_config(x->image, json, mem);
-        json_decref(json);
+        if (x->with_config) {
+            (void)finish(x, &json, mem);
+            read_config(x->image, json, mem);
+            json_decref(json);
+        }
         if (!x->failure && wire_check(&image_facts_struct, x->image, &err))
             x->failure = arena_printf(mem, "%s %s", err.field, err.why);
         if (!x->failure)
@@ -229,8 +231,8 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
     }
 }
 
-bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_s,
-                   struct arena *mem, struct buf *why)
+static bool inspect_all(struct image_facts *images, uint32_t count, unsigned timeout_s,
+                        bool with_config, struct arena *mem, struct buf *why)
 {
     size_t before = why->len;
 
@@ -240,9 +242,22 @@ bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_
 
         for (; next < count && n < PARALLEL; next++) {
             if (!images[next].digest.len)
-                group[n++] = (struct inspection){.image = &images[next], .timeout_s = timeout_s};
+                group[n++] = (struct inspection){
+                    .image = &images[next], .timeout_s = timeout_s, .with_config = with_config};
         }
         inspect_group(group, n, mem, why);
     }
     return why->len == before;
+}
+
+bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_s,
+                   struct arena *mem, struct buf *why)
+{
+    return inspect_all(images, count, timeout_s, /* with_config= */ true, mem, why);
+}
+
+bool image_inspect_digests(struct image_facts *images, uint32_t count, unsigned timeout_s,
+                           struct arena *mem, struct buf *why)
+{
+    return inspect_all(images, count, timeout_s, /* with_config= */ false, mem, why);
 }

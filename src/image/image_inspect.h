@@ -13,4 +13,8 @@
 bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_s,
                    struct arena *mem, struct buf *why);
 
+/* The same without their configurations. */
+bool image_inspect_digests(struct image_facts *images, uint32_t count, unsigned timeout_s,
+                           struct arena *mem, struct buf *why);
+
 #endif

@@ -82,6 +82,18 @@ static void read_env(struct image_config *ret, const json_t *list, struct arena 
     ret->env = env;
 }
 
+/* They only serve a warning, so those beyond the bounds are no reason to refuse the image. */
+static void read_volumes(struct image_config *ret, json_t *map, struct arena *mem)
+{
+    struct bytes *paths = arena_array(mem, IMAGE_CONFIG_VOLUMES_MAX_ITEMS, sizeof(*paths));
+
+    for (void *at = json_object_iter(map); at && ret->volumes_n < IMAGE_CONFIG_VOLUMES_MAX_ITEMS;
+         at = json_object_iter_next(map, at))
+        paths[ret->volumes_n++] =
+            wire_text_make(mem, bytes_str(json_object_iter_key(at)), IMAGE_CONFIG_VOLUMES_MAX);
+    ret->volumes = paths;
+}
+
 static struct bytes read_text(const json_t *map, const char *key, struct arena *mem)
 {
     const char *text = json_string_value(json_object_get(map, key));
@@ -100,6 +112,7 @@ static int read_config(struct image_config *ret, const json_t *image, struct are
     ret->entrypoint_n = read_texts(&ret->entrypoint, json_object_get(config, "Entrypoint"), mem);
     ret->command_n = read_texts(&ret->command, json_object_get(config, "Cmd"), mem);
     read_env(ret, json_object_get(config, "Env"), mem);
+    read_volumes(ret, json_object_get(config, "Volumes"), mem);
     if (wire_check(&image_config_struct, ret, &err) == 0)
         return 0;
     buf_printf(why, "its description is more than Kith takes: %s: %s", err.field, err.why);

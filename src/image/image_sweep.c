@@ -1,6 +1,7 @@
 #include "image/image_sweep.h"
 
 #include "image/image_blobs.h"
+#include "image/image_catalog_file.h"
 #include "image/image_layers.h"
 #include "runtime/rundir.h"
 
@@ -74,6 +75,17 @@ static bool discard_unused(struct sweep *s, const char *dir, const char *lock_pa
     return discarded;
 }
 
+/* Lists the directories of the images that services name, each followed by a line end. False: they are not known. */
+static bool list_named(struct sweep *s, struct buf *ret)
+{
+    struct image_catalog catalog;
+    bool known = image_catalog_file_read(&catalog, s->store, &s->mem);
+    for (uint32_t i = 0; i < catalog.images_n; i++)
+        buf_printf(ret, BYTES_FMT "\n",
+                   BYTES_ARG(images_directory(s->store, catalog.images[i].reference, &s->mem)));
+    return known;
+}
+
 /* kith-run locks the configuration of the image that it runs, and each start sets that file's time. */
 static unsigned discard_images(struct sweep *s)
 {
@@ -81,17 +93,21 @@ static unsigned discard_images(struct sweep *s)
     DIR *d = opendir(s->store);
     if (d == NULL)
         return 0;
+    struct buf named = {0};
+    bool known = list_named(s, &named);
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         const char *dir = path_of(s, e->d_name);
         if (starts(e->d_name, "sha256-")) {
             const char *config = arena_printf(&s->mem, "%s/config", dir);
-            images += discard_unused(s, dir, config, config);
+            if (known && strstr(buf_cstr(&named), arena_printf(&s->mem, "%s\n", e->d_name)) == NULL)
+                images += discard_unused(s, dir, config, config);
         } else if (starts(e->d_name, "new-")) {
             const char *key = e->d_name + strlen("new-");
             discard_unused(s, dir, arena_printf(&s->mem, "%s/ref-%s.lock", s->store, key), dir);
         }
     }
     closedir(d);
+    buf_deinit(&named);
     return images;
 }
 

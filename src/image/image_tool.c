@@ -41,15 +41,16 @@ static uint64_t folder_bytes(const char *folder)
     return counted;
 }
 
-static bool is_tight(const char *folder)
+bool tool_has_room(const char *folder, uint64_t bytes)
 {
     struct statvfs s;
     if (statvfs(folder, &s) != 0)
-        return false;
+        return true;
     uint64_t reserve = (uint64_t)s.f_blocks * s.f_frsize / TOOL_RESERVE_SHARE;
     if (reserve > TOOL_RESERVE_MAX)
         reserve = TOOL_RESERVE_MAX;
-    return (uint64_t)s.f_bavail * s.f_frsize < reserve;
+    uint64_t free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
+    return free_bytes >= reserve && free_bytes - reserve >= bytes;
 }
 
 /* ---- the program ---- */
@@ -131,7 +132,7 @@ static enum tool_end look_at(struct tool *t, struct look *l)
         return TOOL_LARGE;
     if (t->still_us > 0 && then_us > l->moved_us + t->still_us)
         return TOOL_STILL;
-    return is_tight(t->folder) ? TOOL_TIGHT : TOOL_DONE;
+    return tool_has_room(t->folder, 0) ? TOOL_DONE : TOOL_TIGHT;
 }
 
 static enum tool_end await(struct tool *t, struct reader *r, pid_t pid)

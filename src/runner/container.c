@@ -15,6 +15,7 @@
 #include "runtime/container.h"
 #include "runtime/portmap.h"
 #include "runtime/rundir.h"
+#include "wire/image_reference.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -451,7 +452,7 @@ int box_make(struct box *b, const char *dir, const struct run_intent *intent, in
     b->control = b->input = b->output = b->attached = -1;
     b->direct = container_is_direct(&intent->container);
     s.order = (struct fetch_order){.store = arena_printf(&b->mem, "%s/images", s.data),
-                                   .reference = images_reference(&intent->container, &b->mem),
+                                   .reference = image_reference_of(&intent->container, &b->mem),
                                    .most_bytes = intent->image_bytes,
                                    .signals = signals,
                                    .tell = tell};

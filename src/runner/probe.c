@@ -6,6 +6,7 @@
 #include "runner/fetch.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
+#include "wire/image_reference.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,7 +66,7 @@ static int probe_container(struct probe_run *p)
             rc = need_path(p, spec->mounts[i].host);
     if (rc == 0)
         rc = devices_find(spec, &devices, &devices_n, &p->mem, p->why, sizeof p->why);
-    return rc != 0 ? rc : fetch(p, images_reference(spec, &p->mem));
+    return rc != 0 ? rc : fetch(p, image_reference_of(spec, &p->mem));
 }
 
 static int probe_program(struct probe_run *p)

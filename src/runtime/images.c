@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "runtime/rundir.h"
+#include "wire/image_reference.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,10 +18,10 @@ static void print_meaning(struct buf *out, struct bytes reference)
 {
     char path[PATH_MAX];
     struct stat st;
-    size_t oci = strlen(IMAGES_OCI);
+    size_t oci = strlen(IMAGE_REFERENCE_LAYOUT);
 
     buf_printf(out, BYTES_FMT, BYTES_ARG(reference));
-    if (!bytes_starts(reference, bytes_str(IMAGES_OCI)))
+    if (!image_reference_is_layout(reference) || image_reference_digest(reference).len)
         return;
     const uint8_t *colon = memrchr(reference.data, ':', reference.len);
     int len = (int)(colon - reference.data - (ptrdiff_t)oci);
@@ -87,18 +88,6 @@ static bool hold(struct image *ret)
     return false;
 }
 
-struct bytes images_reference(const struct container_spec *spec, struct arena *mem)
-{
-    /* skopeo cannot select an image of a layout by its digest. */
-    if (!spec->digest.len || bytes_starts(spec->image, bytes_str(IMAGES_OCI)))
-        return spec->image;
-    const uint8_t *at = memrchr(spec->image.data, '@', spec->image.len);
-    int len = at ? (int)(at - spec->image.data) : (int)spec->image.len;
-
-    return bytes_str(arena_printf(mem, "%.*s@" BYTES_FMT, len, (const char *)spec->image.data,
-                                  BYTES_ARG(spec->digest)));
-}
-
 const char *images_lower_dirs(uint32_t layers_n, struct arena *mem)
 {
     struct buf text = {0};
@@ -123,25 +112,30 @@ static bool count_layers(struct image *image, struct arena *mem)
     return errno == ENOENT;
 }
 
-bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem)
+struct bytes images_directory(const char *store, struct bytes reference, struct arena *mem)
 {
     char path[PATH_MAX];
     struct buf meaning = {0};
-    struct wire_error err;
+    struct bytes ret = {0};
 
     if (!images_path(path, store, "ref-", reference, ""))
-        return false;
+        return ret;
     print_meaning(&meaning, reference);
     buf_byte(&meaning, '\n');
     struct bytes text = rundir_read(store, strrchr(path, '/') + 1, mem);
-    bool known = text.len > meaning.len && bytes_starts(text, buf_bytes(&meaning));
 
-    if (known)
-        known = rundir_path(
-            ret->dir, store,
-            arena_str(mem, bytes_of(text.data + meaning.len, text.len - meaning.len)), NULL);
+    if (text.len > meaning.len && bytes_starts(text, buf_bytes(&meaning)))
+        ret = bytes_of(text.data + meaning.len, text.len - meaning.len);
     buf_deinit(&meaning);
-    if (!known || !hold(ret))
+    return ret;
+}
+
+bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem)
+{
+    struct bytes name = images_directory(store, reference, mem);
+    struct wire_error err;
+
+    if (!name.len || !rundir_path(ret->dir, store, arena_str(mem, name), NULL) || !hold(ret))
         return false;
     if (count_layers(ret, mem) &&
         image_config_decode(&ret->config, rundir_read(ret->dir, "config", mem), mem, &err) == 0)

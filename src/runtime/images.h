@@ -16,17 +16,21 @@
  *     DIGEST/config     struct image_config; whoever runs the image has a shared lock on it
  *     new-KEY/          what is being fetched. It takes its name once it is complete and on disk
  *     old-N/            what is being removed
+ *     catalog           struct image_catalog, written by kithd: what the sweep keeps, and which hosts have it
+ *     peers.sock        where kithd connects kith-image to other hosts (daemon/transfer/image_relay.h)
+ *     tag-KEY           a tag with the digest that it had when this host last resolved it for a client
  *     seccomp-*.json    the system calls that a container with some capabilities may make, as runc wants them
  *
  * A reference is kept as it was fetched first, as in Compose: `nginx:1.25` is not looked up again. A layout
- * (oci:PATH:TAG) is known by its index too, so what is built anew there is another image.
+ * (oci:PATH:TAG) without a digest is known by its index too, so what is rebuilt there is another image.
  */
 #include "base/arena.h"
 #include "wire/gen/run.h"
 
 #include <limits.h>
 
-#define IMAGES_OCI "oci:"
+#define IMAGES_CATALOG "catalog"
+#define IMAGES_SOCKET  "peers.sock"
 
 #define IMAGES_SECCOMP_PROFILE                                                                     \
     "/usr/share/containers/seccomp.json" /* of containers-common, which skopeo needs */
@@ -53,8 +57,8 @@ struct image {
 bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct bytes reference,
                  const char *end);
 
-/* What is fetched for a container: its image, pinned to the digest if it has one. In mem. */
-struct bytes images_reference(const struct container_spec *spec, struct arena *mem);
+/* The DIGEST that a reference stands for, in mem; empty: none. The image may have been removed. */
+struct bytes images_directory(const char *store, struct bytes reference, struct arena *mem);
 
 /* False: it is not here. What the configuration points to lies in mem. */
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem);

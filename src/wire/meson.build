@@ -12,6 +12,7 @@ kith_wire = static_library(
         'effect_table.c',
         'event.c',
         'frame.c',
+        'image_reference.c',
         'later.c',
         'post.c',
         'print.c',

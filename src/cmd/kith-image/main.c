@@ -2,6 +2,9 @@
  * kith-image: brings an image into a host's store (runtime/images.h), with skopeo and umoci; or an artifact.
  *
  *     kith-image STORE REFERENCE MOST_BYTES
+ *     kith-image copy STORE REFERENCE MOST_BYTES   the same without the registry; kithd runs it for a second copy
+ *     kith-image serve STORE REFERENCE MOST_BYTES  sends it to another host; without a reference it resolves tags
+ *     kith-image resolve STORE                   resolves tags for a client, see image/image_resolve.h
  *     kith-image get URL FILE                    is run by the former for an artifact
  *     kith-image unzstd FROM TO                  is run by the former for a zstd layer
  *     kith-image sweep STORE LOGS                removes all that nothing runs, see runner/clean.h
@@ -14,15 +17,20 @@
  * One at a time fetches a reference; others wait, and find it there. What breaks off is gone on with the next time:
  * skopeo does not fetch again what the layout has.
  */
+#include "daemon/transfer/program.h"
 #include "image/image_artifact.h"
 #include "image/image_blobs.h"
 #include "image/image_fetch.h"
 #include "image/image_json.h"
 #include "image/image_layers.h"
+#include "image/image_peers.h"
+#include "image/image_resolve.h"
+#include "image/image_source.h"
 #include "image/image_sweep.h"
 #include "image/image_zstd.h"
 #include "runtime/images.h"
 #include "runtime/rundir.h"
+#include "wire/image_reference.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,41 +51,6 @@
 enum { FETCH_PRESENT = FETCH_HOST + 1 }; /* the store has it under another reference */
 
 /* ---- the steps ---- */
-
-/* As docker does: a registry of this host alone needs no certificate. */
-static bool is_of_loopback(const char *reference)
-{
-    char after_address = reference[strspn(reference, "0123456789.")];
-    return strncmp(reference, "localhost:", 10) == 0 || strncmp(reference, "localhost/", 10) == 0 ||
-           (strncmp(reference, "127.", 4) == 0 && (after_address == ':' || after_address == '/'));
-}
-
-/* skopeo refuses NAME:TAG@DIGEST. As for Docker, the digest counts. */
-static const char *registry_source(const char *reference, struct arena *mem)
-{
-    const char *at = strchr(reference, '@');
-    const char *tag = at != NULL ? memrchr(reference, ':', (size_t)(at - reference)) : NULL;
-    if (tag == NULL || memchr(tag, '/', (size_t)(at - tag)) != NULL)
-        return arena_printf(mem, "docker://%s", reference);
-    return arena_printf(mem, "docker://%.*s%s", (int)(tag - reference), reference, at);
-}
-
-static int download(struct fetch *f)
-{
-    const char *name = arena_str(&f->mem, f->reference);
-    bool layout = strncmp(name, IMAGES_OCI, strlen(IMAGES_OCI)) == 0;
-    const char *const argv[] = {"skopeo",
-                                "--debug", /* else it does not say that it waits for the registry */
-                                "copy",
-                                "--quiet",
-                                "--dest-oci-accept-uncompressed-layers",
-                                is_of_loopback(name) ? "--src-tls-verify=false"
-                                                     : "--src-tls-verify=true",
-                                layout ? name : registry_source(name, &f->mem),
-                                arena_printf(&f->mem, "oci:%s:image", f->layout),
-                                NULL};
-    return fetch_patiently(f, &(struct tool){.argv = argv, .folder = f->fresh});
-}
 
 static int write_seccomp(const char *store, const char *capabilities)
 {
@@ -160,7 +133,7 @@ static int pull(struct fetch *f, struct image_config *config, char digest[IMAGES
     *ret_again = false;
     int rc = image_blobs_offer(f);
     if (rc == FETCH_DONE)
-        rc = download(f);
+        rc = image_source_download(f);
     if (rc == FETCH_DONE)
         rc = read_manifest(f, &image);
     if (rc != FETCH_DONE)
@@ -265,6 +238,62 @@ static int fetch(struct fetch *f)
     return rc;
 }
 
+/* kithd shows what a program has printed on stderr, and has no use for its progress. */
+static int report(int rc)
+{
+    if (rc != FETCH_DONE)
+        fprintf(stderr, "%s\n", fetch_last_line());
+    return rc;
+}
+
+static int copy(struct fetch *f)
+{
+    f->without_registry = true;
+    if (geteuid() == 0)
+        return report(fetch(f));
+    fetch_say("kithd does not run as root");
+    return report(FETCH_HOST);
+}
+
+/* An image of a layout is imported on demand, because no instance may ever run on the only host that has it. */
+static int serve(struct fetch *f)
+{
+    struct image found;
+    int to = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0), rc = FETCH_DONE;
+    if (to < 0 || freopen("/dev/null", "w", stdout) == NULL)
+        return FETCH_HOST;
+    if (f->reference.len == 0)
+        return image_resolve_serve(STDIN_FILENO, to);
+    if (images_find(&found, f->store, f->reference, &f->mem))
+        close(found.lock_fd);
+    else if (image_source_is_local(f))
+        rc = fetch(f);
+    return report(rc == FETCH_DONE ? image_peers_send(f, STDIN_FILENO, to) : rc);
+}
+
+/* words: STORE REFERENCE MOST_BYTES */
+static int run(int (*action)(struct fetch *f), char **words)
+{
+    struct fetch f = {.store = words[0],
+                      .reference = bytes_str(words[1]),
+                      .most_bytes = strtoull(words[2], NULL, 10)};
+    char digest[IMAGES_DIGEST_MAX];
+    bool artifact = images_artifact(f.reference, digest);
+    struct bytes pin = image_reference_digest(f.reference);
+    /* A whole digest would take the room of the reason in the instance's status. */
+    int shown = (int)(pin.len > 0 ? f.reference.len - IMAGES_SUM_DIGITS + 12 : f.reference.len);
+    f.what = artifact
+                 ? arena_printf(&f.mem, "artifact %s", strchr(strchr(words[1], ':') + 1, ':') + 1)
+                 : arena_printf(&f.mem, "image %.*s", shown, words[1]);
+    f.able = artifact ? "unpack it" : "run containers";
+    signal(SIGPIPE, SIG_IGN);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    umask(022);
+    int rc = action(&f);
+    arena_deinit(&f.mem);
+    return rc;
+}
+
 int main(int argc, char **argv)
 {
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
@@ -279,6 +308,14 @@ int main(int argc, char **argv)
         return sweep_all(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "seccomp") == 0)
         return write_seccomp(argv[2], argv[3]);
+    if (argc == 5 && strcmp(argv[1], "copy") == 0)
+        return run(copy, argv + 2);
+    if (argc == 5 && strcmp(argv[1], "serve") == 0)
+        return run(serve, argv + 2);
+    if (argc == 3 && strcmp(argv[1], "resolve") == 0) {
+        signal(SIGPIPE, SIG_IGN);
+        return image_resolve(argv[2], PROGRAM_FD);
+    }
     if (argc != 4) {
         fputs(
             "usage: kith-image STORE REFERENCE MOST_BYTES\n"
@@ -287,19 +324,5 @@ int main(int argc, char **argv)
             stderr);
         return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;
     }
-    struct fetch f = {.store = argv[1],
-                      .reference = bytes_str(argv[2]),
-                      .most_bytes = strtoull(argv[3], NULL, 10)};
-    char digest[IMAGES_DIGEST_MAX];
-    bool artifact = images_artifact(f.reference, digest);
-    f.what = artifact
-                 ? arena_printf(&f.mem, "artifact %s", strchr(strchr(argv[2], ':') + 1, ':') + 1)
-                 : arena_printf(&f.mem, "image %s", argv[2]);
-    f.able = artifact ? "unpack it" : "run containers";
-    signal(SIGPIPE, SIG_IGN);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    umask(022);
-    int rc = fetch(&f);
-    arena_deinit(&f.mem);
-    return rc;
+    return run(fetch, argv + 1);
 }

@@ -2,6 +2,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/compose.h"
 #include "cmd/kith/deploy_wait.h"
+#include "cmd/kith/digests.h"
 #include "cmd/kith/docker_volumes.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/stacks.h"
@@ -56,8 +57,8 @@ static int prepare(struct kith *k, struct deploying *d)
 
     if (!found)
         return status;
-    struct compose_resolver resolver = {.run = compose_inspect,
-                                        .arg = k,
+    struct compose_resolver resolver = {.run = digests_resolve,
+                                        .arg = &(struct digests_for){k, bytes_str(d->project.name)},
                                         .deployed = found->stacks_n ? found->stacks : NULL,
                                         .pull = args_has(&k->args, FLAG_PULL)};
 

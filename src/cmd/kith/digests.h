@@ -1,12 +1,26 @@
 #ifndef KITH_CMD_KITH_DIGESTS_H
 #define KITH_CMD_KITH_DIGESTS_H
-/* Pins the images of service files, as `kith deploy` does for Compose files. Services outside a stack keep their tags,
- * because a digest would restart those that an earlier release has applied. */
+/* Resolves tags to digests before a version is applied, so that all its replicas run the same image. */
 #include "cmd/kith/kith.h"
 #include "spec/service_file.h"
+#include "wire/gen/stack.h"
 
-/* Gives each container of a stack the digest that its service has for the same image, or else the registry's. If the
- * registry cannot be reached from here, it warns, and each host resolves the tag. New data lie in mem. */
+struct digests_for {
+    struct kith *kith;
+    struct bytes stack;
+};
+
+/* For struct compose_resolver, with a struct digests_for. The hosts are asked for what this machine cannot read. */
+bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+                     struct buf *why);
+
+/*
+ * Gives each container of a service file the digest that its service has for the same image, or else the registry's.
+ * If no host can read the tag, it warns, and each host resolves the tag when it pulls. New data lie in mem.
+ *
+ * Outside a stack, what earlier releases did still holds: only the hosts read the registry, a service that runs an
+ * unpinned tag is not restarted to pin it, and a layout is not pinned.
+ */
 void digests_pin(struct kith *k, struct service_file *file, struct arena *mem);
 
 #endif

@@ -9,6 +9,7 @@
 #include "control/common/reply.h"
 #include "control/control_internal.h"
 #include "pki/sealed.h"
+#include "wire/image_reference.h"
 #include "wire/text.h"
 
 #include <stdarg.h>
@@ -162,6 +163,15 @@ static bool join_stack(const struct preparation *p, struct service_spec *spec,
            refuse(p, spec->name, "its specification exceeds %u KiB", STATE_VALUE_MAX / 1024);
 }
 
+/* A batch or the HTTP API sends a file without resolving its tag. That must neither unpin nor restart the service. */
+static void keep_digest(struct container_spec *next, const struct container_spec *is,
+                        struct arena *mem)
+{
+    if (!next->digest.len && bytes_equal(next->image, is->image) &&
+        !image_reference_is_layout(next->image))
+        next->digest = arena_bytes(mem, is->digest);
+}
+
 static bool prepare_service(const struct preparation *p, struct service_spec *spec,
                             const struct bundle *bundle)
 {
@@ -172,6 +182,8 @@ static bool prepare_service(const struct preparation *p, struct service_spec *sp
         return refuse(p, spec->name, "this host is still receiving its specification: try again");
     if ((is && !may_replace(p, spec, is)) || !may_use_volumes(p, spec))
         return false;
+    if (is)
+        keep_digest(&spec->container, &is->container, p->mem);
     if (spec->stack.name.len)
         return join_stack(p, spec, is, bundle);
     return !spec->sealed.value.len || refuse(p, spec->name, "a sealed bundle needs a stack");

@@ -94,6 +94,7 @@ struct probed { /* zeroed: none was probed */
     struct ulid version;
     uint64_t number; /* of the probe under way; 0: none */
     bool passed;
+    bool strict; /* any failure counts, and not only one that is this host's own */
     kith_time retry_us;
 };
 

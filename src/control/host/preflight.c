@@ -24,18 +24,29 @@ uint64_t preflight_ask(struct context *c, struct turn *t, const struct service_s
     return c->transfers;
 }
 
+static bool must_pass(const struct service_spec *next)
+{
+    return next->stack.name.len || spec_has_volumes(next);
+}
+
+static bool has_other_image(const struct service_spec *is, const struct service_spec *next)
+{
+    return next->container.image.len &&
+           (!bytes_equal(is->container.image, next->container.image) ||
+            !bytes_equal(is->container.digest, next->container.digest));
+}
+
 bool preflight_allows(struct context *c, struct turn *t, struct local *i, const struct service *s,
                       kith_time *at_us)
 {
     const struct service_spec *next = service_spec(&c->catalog, s);
     struct probed *p = &i->probed;
 
-    /* Other services count on a version that cannot start to fail, and be rolled back. */
     if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec) ||
-        (!next->stack.name.len && !spec_has_volumes(next)))
+        (!must_pass(next) && !has_other_image(i->spec, next)))
         return true;
     if (!ulid_equal(&p->version, &s->row.spec))
-        *p = (struct probed){.version = s->row.spec};
+        *p = (struct probed){.version = s->row.spec, .strict = must_pass(next)};
     if (!p->passed && !p->number && t->now_us >= p->retry_us)
         p->number = preflight_ask(c, t, next);
     if (!p->passed && !p->number)
@@ -53,9 +64,10 @@ void preflight_answered(struct locals *locals, struct context *c, struct turn *t
         if (i->probed.number != e->number)
             continue;
         i->probed.number = 0;
-        i->probed.passed = !e->why.len;
+        /* Other services count on a version that can start nowhere to fail, and be rolled back. */
+        i->probed.passed = !e->why.len || (!i->probed.strict && !e->by_host);
         i->probed.retry_us = t->now_us + PREFLIGHT_RETRY;
-        if (e->why.len) {
+        if (!i->probed.passed) {
             local_say(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT, ulid_text(&i->probed.version).s,
                       BYTES_ARG(e->why));
             local_write(c, t, i);

@@ -16,6 +16,7 @@
 #include "control/requests/lines.h"
 #include "control/requests/mesh_report.h"
 #include "control/requests/rollout.h"
+#include "control/requests/why_image.h"
 #include "control/scaling/scaling.h"
 #include "wire/text.h"
 
@@ -350,6 +351,7 @@ static void why_service(struct lines *l, const struct place *place, struct conte
         lines_add(l, "last changed by command %s", ulid_text(&s->row.command).s);
     why_needs(l, c, s);
     why_allowed(l, c, s);
+    why_image(l, c, t, s);
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
         const struct instance *i = catalog_placed(&c->catalog, p);

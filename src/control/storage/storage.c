@@ -9,6 +9,8 @@
 void storage_deinit(struct storage *s)
 {
     blobs_deinit(&s->blobs);
+    image_copies_deinit(&s->images);
+    image_tags_deinit(&s->tags);
     tasks_deinit(&s->tasks);
     volume_requests_deinit(&s->requests);
 }
@@ -45,6 +47,7 @@ void storage_load(struct context *c, struct turn *t)
 
 void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row)
 {
+    image_copies_row(&s->images, c, row);
     if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
         storage_load(c, t);
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
@@ -58,7 +61,7 @@ void storage_row(struct storage *s, struct context *c, struct turn *t, const str
 bool storage_handles(uint32_t kind)
 {
     return kind == WIRE_CHANGE_VOLUME || kind == WIRE_GET_VOLUMES || kind == WIRE_PUT_BLOB ||
-           kind == WIRE_GET_BLOB || kind == WIRE_PROPOSE_VOLUMES;
+           kind == WIRE_GET_BLOB || kind == WIRE_PROPOSE_VOLUMES || kind == WIRE_RESOLVE_IMAGES;
 }
 
 void storage_receive(struct storage *s, struct key_store *store, struct context *c, struct turn *t,
@@ -78,6 +81,9 @@ void storage_receive(struct storage *s, struct key_store *store, struct context 
     case WIRE_GET_BLOB:
         blobs_get(c, t, in);
         break;
+    case WIRE_RESOLVE_IMAGES:
+        image_tags_resolve(&s->tags, c, t, in);
+        break;
     default:
         volume_draft_receive(store, c, t, in->payload);
     }
@@ -86,7 +92,8 @@ void storage_receive(struct storage *s, struct key_store *store, struct context 
 void storage_answered(struct storage *s, struct context *c, struct turn *t,
                       const struct event_data_moved *e)
 {
-    if (!tasks_answered(&s->tasks, t, e))
+    image_copies_answered(&s->images, c, t, e);
+    if (!tasks_answered(&s->tasks, t, e) && !image_tags_answered(&s->tags, t, e))
         (void)blobs_answered(&s->blobs, c, t, e);
 }
 
@@ -108,4 +115,5 @@ void storage_settle(struct storage *s, struct key_store *store, struct place *pl
     tasks_sweep(&s->tasks);
     s->at_us = kith_time_min(w.at_us, volume_draft_propose(&w.draft, &s->proposals, store, c, t));
     s->at_us = kith_time_min(s->at_us, blobs_settle(&s->blobs, c, t));
+    s->at_us = kith_time_min(s->at_us, image_copies_settle(&s->images, locals, c, t));
 }

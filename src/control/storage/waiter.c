@@ -10,6 +10,15 @@ void waiter_fail(const struct waiter *w, struct turn *t, enum fail_code code, st
     turn_fail(t, &in, code, BYTES_FMT, BYTES_ARG(why));
 }
 
+void waiter_answer(const struct waiter *w, struct turn *t, enum wire_kind kind,
+                   struct bytes payload)
+{
+    struct incoming in = {.route = w->route,
+                          .envelope = &(struct envelope){.correlation = w->correlation}};
+
+    turn_reply(t, &in, kind, payload, /* wait= */ 0);
+}
+
 void waiter_done(const struct waiter *w, struct turn *t, struct bytes text)
 {
     struct incoming in = {.route = w->route,

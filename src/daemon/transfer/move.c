@@ -24,6 +24,7 @@
 #define LOOK_US KITH_SEC /* at the disk's room, while something comes */
 #define VANISHED                                                                                   \
     24 /* rsync's exit status: files went while it read, as they do below a service that runs */
+#define PROBE_BY_HOST     2 /* exit status of kith-run probe: CHILD_HOST */
 #define SHELL_PROGRAM_MAX (64u << 20)
 
 enum state { STATE_WAITS, STATE_COPIES, STATE_PAUSES, STATE_SYNCS, STATE_CLEANS, STATE_PREPARES };
@@ -42,6 +43,7 @@ struct move {
     struct buf why;             /* what the stream's end was; empty: well */
     struct lineage_found found; /* in its place */
     bool again;                 /* another try may do */
+    bool by_host;               /* as in event_data_moved */
     uint64_t bytes;
     kith_time got_us; /* when the last byte came, or it began */
     kith_time next_us, pause_us;
@@ -91,7 +93,8 @@ static void finish(struct move *m, const char *why)
     struct event_data_moved e = {.number = m->what.number,
                                  .bytes = m->bytes,
                                  .why = bytes_str(why),
-                                 .aside = m->found.aside};
+                                 .aside = m->found.aside,
+                                 .by_host = m->by_host};
 
     if (m->what.pass != DATA_PASS_GIVE_UP && m->what.number != 0)
         all->config->moved(all->config->arg, &e);
@@ -454,7 +457,10 @@ static void merge(struct move *m)
 
 static void on_probed(void *arg, int status, const char *why)
 {
-    finish(arg, status == 0 ? "" : why);
+    struct move *m = arg;
+
+    m->by_host = status == PROBE_BY_HOST;
+    finish(m, status == 0 ? "" : program_words(&m->program, why));
 }
 
 static void probe(struct move *m)

@@ -80,6 +80,11 @@ static const char *reason(const struct program *p, int status, char *text, size_
     return text;
 }
 
+const char *program_words(const struct program *p, const char *why)
+{
+    return why + strlen(p->name) + strlen(": ");
+}
+
 static void on_end(void *arg)
 {
     struct program *p = arg;

@@ -53,6 +53,9 @@ struct program_plan {
 int program_start(struct program *p, struct pollset *set, struct program_plan *plan,
                   struct buf *why);
 
+/* What ended() was given as `why`, without the name of the program. */
+const char *program_words(const struct program *p, const char *why);
+
 /* Kills it, if it runs, and all that it has started; ended() is not called. */
 void program_stop(struct program *p);
 

@@ -2,11 +2,15 @@
 
 #include "base/mem.h"
 #include "daemon/actor_message.h"
+#include "daemon/transfer/image_tasks.h"
 #include "daemon/transfer/lend.h"
 #include "daemon/transfer/move.h"
 #include "daemon/transfer/uploads.h"
 #include "os/clock.h"
 #include "pki/keys.h"
+
+#include <inttypes.h>
+#include <string.h>
 
 struct stream_actor {
     const struct stream_actor_config *config;
@@ -17,12 +21,15 @@ struct stream_actor {
     struct pollset set;
     struct pollset_item jobs;
     struct lender *lender;
-    struct stream_purpose purpose;
+    struct stream_purpose purposes[2];
     struct stream_set_config stream_set_config;
     struct stream_set *streams;
     struct mover_config mover_config;
     struct mover *mover;
     struct uploads uploads;
+    struct image_relay_config image_config;
+    struct image_tasks images;
+    struct arena mem;
 };
 
 static void on_moved(void *arg, const struct event_data_moved *e)
@@ -32,6 +39,7 @@ static void on_moved(void *arg, const struct event_data_moved *e)
 
     r->event.data_moved = *e;
     r->event.data_moved.why = arena_bytes(&r->mem, e->why);
+    r->event.data_moved.result = arena_bytes(&r->mem, e->result);
     mail_send(c->pipe, r);
     pollset_touch(&c->jobs); /* the send may have consumed the edge that announces a job */
 }
@@ -48,10 +56,32 @@ static void on_job(struct stream_actor *c, const struct effect *e)
         uploads_write(&c->uploads, c->config->data, &e->blob, &why);
         on_moved(c, &(struct event_data_moved){.number = e->blob.number, .why = buf_bytes(&why)});
         buf_deinit(&why);
+    } else if (e->kind == EFFECT_IMAGES) {
+        image_tasks_effect(&c->images, &e->images);
     } else if (e->kind == EFFECT_RING) {
         c->keys.ring_public = e->ring.ring_public;
         c->keys.ring_secret = e->ring.ring_secret;
     }
+}
+
+static void open_images(struct stream_actor *c)
+{
+    const struct stream_actor_config *config = c->config;
+    const char *slash = strrchr(config->kith_run, '/');
+    int directory_len = slash ? (int)(slash + 1 - config->kith_run) : 0;
+
+    c->image_config = (struct image_relay_config){
+        .set = &c->set,
+        .streams = c->streams,
+        .store = arena_printf(&c->mem, "%s/images", config->data),
+        .kith_image = arena_printf(&c->mem, "%.*skith-image", directory_len, config->kith_run),
+        .image_bytes = arena_printf(&c->mem, "%" PRIu64, config->image_bytes)};
+    c->images = (struct image_tasks){.config = &c->image_config,
+                                     .relay = image_relay_new(&c->image_config),
+                                     .done = on_moved,
+                                     .arg = c};
+    c->purposes[1] = (struct stream_purpose){
+        .name = IMAGE_RELAY_PURPOSE, .take = image_relay_take, .arg = c->images.relay};
 }
 
 static void open_all(struct stream_actor *c)
@@ -61,16 +91,17 @@ static void open_all(struct stream_actor *c)
     pollset_init(&c->set);
     pollset_add(&c->set, &c->jobs, zsock_resolve(c->pipe), /* tell= */ NULL, /* arg= */ NULL);
     c->lender = lender_new(&c->set, config->data);
-    c->purpose =
+    c->purposes[0] =
         (struct stream_purpose){.name = LEND_PURPOSE, .take = lender_take, .arg = c->lender};
-    c->stream_set_config = (struct stream_set_config){.set = &c->set,
-                                                      .self = c->self,
-                                                      .boot = c->boot,
-                                                      .keys = &c->keys,
-                                                      .context = c->context,
-                                                      .purposes = &c->purpose,
-                                                      .purposes_n = 1,
-                                                      .rate = config->rate};
+    c->stream_set_config =
+        (struct stream_set_config){.set = &c->set,
+                                   .self = c->self,
+                                   .boot = c->boot,
+                                   .keys = &c->keys,
+                                   .context = c->context,
+                                   .purposes = c->purposes,
+                                   .purposes_n = sizeof(c->purposes) / sizeof(*c->purposes),
+                                   .rate = config->rate};
     c->streams = stream_set_new(&c->stream_set_config);
     c->mover_config = (struct mover_config){.set = &c->set,
                                             .streams = c->streams,
@@ -81,13 +112,17 @@ static void open_all(struct stream_actor *c)
                                             .moved = on_moved,
                                             .arg = c};
     c->mover = mover_new(&c->mover_config);
+    open_images(c);
 }
 
 static void close_all(struct stream_actor *c)
 {
     uploads_deinit(&c->uploads);
     mover_free(c->mover);
+    image_tasks_deinit(&c->images);
     stream_set_free(c->streams);
+    image_relay_free(c->images.relay);
+    arena_deinit(&c->mem);
     lender_free(c->lender);
     pollset_remove(&c->jobs);
     pollset_deinit(&c->set);

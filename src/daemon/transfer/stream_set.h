@@ -1,7 +1,7 @@
 #ifndef KITH_SHELL_STREAMS_STREAM_SET_H
 #define KITH_SHELL_STREAMS_STREAM_SET_H
 /*
- * Byte streams between two members, for what is no message: a service's data folder, later images, backups, logs.
+ * Byte streams between two members, for what is no message: a service's data directory, and images.
  *
  * What users get: a stream to a member for a purpose that is known there, with a few bytes of theirs for its begin. It
  * joins two descriptors here with two there, such as the standard input and output of a program (program.h); both ways

@@ -89,6 +89,7 @@ unit_modules = [
     'scaling/scaling',
     'secrets/sealing',
     'stacks/start_order',
+    'storage/image_catalog',
     'storage/volumes',
 ]
 unit_wraps = {'removal': ['table_next']}

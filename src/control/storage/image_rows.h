@@ -1,0 +1,14 @@
+#ifndef KITH_CONTROL_IMAGE_ROWS_H
+#define KITH_CONTROL_IMAGE_ROWS_H
+/* Table image: which hosts have the container images that services name (wire/image_reference.h). */
+#include "control/common/context.h"
+#include "wire/gen/image.h"
+
+/* The row of any host; false: none has the image. What *ret points to lies in mem. */
+bool image_rows_find(const struct context *c, const struct turn *t, struct bytes reference,
+                     struct image_row *ret, struct arena *mem);
+
+/* Makes this host's rows equal to the inventory. */
+void image_rows_write(struct context *c, struct turn *t, const struct image_inventory *inventory);
+
+#endif

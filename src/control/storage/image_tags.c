@@ -1,0 +1,82 @@
+#include "control/storage/image_tags.h"
+
+#include "base/mem.h"
+#include "control/common/reply.h"
+#include "control/storage/image_catalog.h"
+
+struct tag_request {
+    struct tag_request *next;
+    uint64_t number;
+    struct waiter client;
+};
+
+static void drop(struct image_tags *all, struct tag_request **at)
+{
+    struct tag_request *r = *at;
+
+    *at = r->next;
+    all->count--;
+    mem_free(r);
+}
+
+void image_tags_deinit(struct image_tags *all)
+{
+    while (all->requests)
+        drop(all, &all->requests);
+}
+
+static void begin(struct image_tags *all, struct context *c, struct turn *t,
+                  const struct incoming *in, const struct resolve_images *request)
+{
+    struct image_host hosts[RESOLVE_ORDER_HOSTS_MAX_ITEMS];
+    struct resolve_order order = {.request = *request, .hosts = hosts};
+    struct tag_request *r = mem_alloc(sizeof(*r));
+    struct buf encoded = {0};
+
+    *r = (struct tag_request){all->requests, ++c->transfers, waiter_of(in)};
+    all->requests = r;
+    all->count++;
+    order.hosts_n = image_catalog_others(c, hosts, RESOLVE_ORDER_HOSTS_MAX_ITEMS);
+    resolve_order_encode(&encoded, &order);
+    effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
+                                         .images = {.number = r->number,
+                                                    .task = IMAGES_TASK_RESOLVE,
+                                                    .cluster = t->post->cluster,
+                                                    .order = buf_bytes(&encoded)}});
+    buf_deinit(&encoded);
+}
+
+void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *t,
+                        const struct incoming *in)
+{
+    struct resolve_images request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (resolve_images_decode(&request, in->payload, &mem, &err) != 0)
+        reply_bad(t, in, &err);
+    else if (members_feature(c->catalog.members) < FEATURE_IMAGES)
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "some hosts run a version that cannot pin images: upgrade them first");
+    else if (all->count >= IMAGE_TAGS_REQUESTS_MAX)
+        turn_fail(t, in, FAIL_CODE_BUSY, "this host is resolving too many images: try again");
+    else
+        begin(all, c, t, in, &request);
+    arena_deinit(&mem);
+}
+
+bool image_tags_answered(struct image_tags *all, struct turn *t, const struct event_data_moved *e)
+{
+    struct tag_request **at = &all->requests;
+
+    while (*at && (*at)->number != e->number)
+        at = &(*at)->next;
+    if (!*at)
+        return false;
+    if (e->why.len)
+        waiter_fail(&(*at)->client, t, FAIL_CODE_NOT_FOUND, e->why);
+    else
+        waiter_answer(&(*at)->client, t, WIRE_RESOLVED_IMAGES, e->result);
+    drop(all, at);
+    return true;
+}

@@ -1,0 +1,20 @@
+#ifndef KITH_IMAGE_IMAGE_RESOLVE_H
+#define KITH_IMAGE_IMAGE_RESOLVE_H
+/*
+ * Resolves tags for a client. What this host cannot read, other hosts are asked for in turn: all of the order for a
+ * layout, and IMAGE_RESOLVE_REGISTRY_HOSTS for a registry. The first that can read a tag decides its digest.
+ *
+ * If no host can and only digests are wanted, a tag stands for what it last stood for here. So a service can be applied
+ * again while its registry is down.
+ */
+
+#define IMAGE_RESOLVE_REGISTRY_HOSTS 4u
+
+/* Replaces the resolve_order in `file` with resolved_images. Returns an exit status, and has printed the reason of a
+ * failure on stderr. */
+int image_resolve(const char *store, int file);
+
+/* The other host's side: reads resolve_images from `from`, and writes resolved_images to `to`. Returns as above. */
+int image_resolve_serve(int from, int to);
+
+#endif
