@@ -41,6 +41,7 @@ programs += {'kith-run': {
         'kith-run/main.c',
         '../runner/attach.c',
         '../runner/call.c',
+        '../runner/cdi.c',
         '../runner/check.c',
         '../runner/child.c',
         '../runner/clean.c',
@@ -76,6 +77,7 @@ programs += {'kith-image': {
         '../image/image_artifact.c',
         '../image/image_blobs.c',
         '../image/image_catalog_file.c',
+        '../image/image_cdi.c',
         '../image/image_fetch.c',
         '../image/image_inspect.c',
         '../image/image_json.c',
@@ -88,7 +90,7 @@ programs += {'kith-image': {
         '../image/image_tool.c',
         '../image/image_zstd.c',
     ),
-    'deps': [kith_daemon_dep, curl_header, jansson, sodium, zstd, version_dep],
+    'deps': [kith_daemon_dep, kith_spec_dep, curl_header, jansson, sodium, zstd, version_dep],
     'install': get_option('libexecdir') / 'kith',
 }}
 programs += {'kith-init': {

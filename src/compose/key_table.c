@@ -11,8 +11,8 @@
 #define WINDOWS_ONLY  "it applies to Windows only"
 #define METADATA      "only Docker's own tools read it"
 #define NO_SWAP       "Kith does not control swap"
-#define NO_GPUS       "Kith does not read CDI files; list the device files under `devices`"
-#define NO_PLUGINS    "Kith has no Docker plugins"
+
+#define NO_PLUGINS "Kith has no Docker plugins"
 
 /* clang-format off */
 
@@ -69,11 +69,11 @@ static const struct compose_key dependency[] = {
 };
 
 static const struct compose_key device_request[] = {
-    {KEY("capabilities", TEXTS)},
-    {KEY("count", INT), .syntax = SYNTAX_COUNT},
+    {KEY("capabilities", TEXTS), .note = "only select the driver; the CDI file decides what the container gets"},
+    {KEY("count", INT), .syntax = SYNTAX_COUNT, .note = "the devices 0 to N-1, or `all`"},
     {KEY("device_ids", TEXTS)},
-    {KEY("driver", TEXT)},
-    {KEY("options", LABELS)},
+    {KEY("driver", TEXT), .note = "`nvidia`, `amd` or `cdi`"},
+    {KEY("options", LABELS), .note = "must be empty"},
     {0},
 };
 
@@ -87,7 +87,7 @@ static const struct compose_key limits[] = {
 static const struct compose_key reservations[] = {
     {KEY("cpus", FLOAT), .note = "counts in placement"},
     {KEY("memory", BYTES), .note = "counts in placement"},
-    {SUB("devices", OBJECTS, device_request), REFUSED(NO_GPUS)},
+    {SUB("devices", OBJECTS, device_request), .note = "as `gpus`"},
     {KEY("generic_resources", ANY), REFUSED("use `x-kith: {resources: {devices: ...}}`")},
     {0},
 };
@@ -276,7 +276,7 @@ static const struct compose_key service[] = {
     {SUB("deploy", OBJECT, deploy)},
     {KEY("develop", ANY), NO_EFFECT("only `docker compose watch` reads it")},
     {KEY("device_cgroup_rules", TEXTS), REFUSED("list the devices under `devices`")},
-    {SUB("devices", OBJECTS, device), .syntax = SYNTAX_DEVICE},
+    {SUB("devices", OBJECTS, device), .syntax = SYNTAX_DEVICE, .note = "paths or CDI names"},
     {KEY("dns", TEXTS)},
     {KEY("dns_opt", TEXTS)},
     {KEY("dns_search", TEXTS)},
@@ -288,7 +288,7 @@ static const struct compose_key service[] = {
     {SUB("extends", OBJECT, extends), .syntax = SYNTAX_FIRST_KEY},
     {KEY("external_links", TEXTS), REFUSED("share an external network, and use the service's name")},
     {KEY("extra_hosts", TEXTS), .syntax = SYNTAX_HOSTS},
-    {SUB("gpus", OBJECTS, device_request), .syntax = SYNTAX_GPUS, REFUSED(NO_GPUS)},
+    {SUB("gpus", OBJECTS, device_request), .syntax = SYNTAX_GPUS, .note = "become CDI devices, such as `nvidia.com/gpu=all`"},
     {KEY("group_add", TEXTS)},
     {SUB("healthcheck", OBJECT, healthcheck)},
     {KEY("hostname", TEXT)},

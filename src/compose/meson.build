@@ -21,6 +21,7 @@ kith_compose = static_library(
         'standalone.c',
         'translate.c',
         'translate_container.c',
+        'translate_devices.c',
         'translate_extension.c',
         'translate_mounts.c',
         'translate_network.c',

@@ -86,22 +86,6 @@ static void translate_sysctls(struct translation *t, struct container_spec *cont
             (struct pair){bytes_str(item->key), bytes_str(item->text)};
 }
 
-static void translate_devices(struct translation *t, struct container_spec *container)
-{
-    const struct tree *all = tree_get(t->service, "devices"), *item;
-    struct device_spec *devices = arena_array(t->mem, tree_count(all), sizeof(*devices));
-
-    container->devices = devices;
-    TREE_EACH (item, all) {
-        if (*tree_text(item, "source") != '/')
-            translation_refuse(t, item, "devices", "Kith does not read CDI files; give a path");
-        else
-            devices[container->devices_n++] = (struct device_spec){
-                bytes_str(tree_text(item, "source")), bytes_str(tree_text(item, "target")),
-                bytes_str(tree_text(item, "permissions"))};
-    }
-}
-
 void translate_container(struct translation *t)
 {
     struct container_spec *container = &t->spec->container;
@@ -124,5 +108,5 @@ void translate_container(struct translation *t)
     translate_security(t, container);
     translate_ulimits(t, container);
     translate_sysctls(t, container);
-    translate_devices(t, container);
+    translate_devices(t);
 }

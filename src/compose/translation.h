@@ -42,6 +42,7 @@ void translate_scheduling(struct translation *t);
 void translate_resources(const struct tree *service, struct service_spec *spec);
 /* Kernel settings and privileges. */
 void translate_container(struct translation *t);
+void translate_devices(struct translation *t);
 void translate_network(struct translation *t);
 /* Fills t->directories, before the first translate_mounts(). */
 void translate_survey_mounts(struct translation *t);

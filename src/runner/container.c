@@ -3,6 +3,7 @@
 #include "base/capabilities.h"
 #include "os/logfmt.h"
 #include "runner/attach.h"
+#include "runner/cdi.h"
 #include "runner/child.h"
 #include "runner/devices.h"
 #include "runner/fetch.h"
@@ -262,6 +263,8 @@ static int write_config(const struct start *s)
     int rc = find_user(s, plan.root, &who);
     if (rc == 0)
         rc = prepare(s, &plan);
+    if (rc == 0)
+        rc = cdi_apply(&s->intent->container, &plan, &who, s->mem, s->why, s->why_size);
     if (rc != 0)
         return rc;
     if (confine_place(cgroup, "", s->id) != 0)

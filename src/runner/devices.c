@@ -69,8 +69,10 @@ int devices_find(const struct container_spec *spec, const struct container_devic
     for (uint32_t i = 0; rc == 0 && i < spec->devices_n; i++) {
         const struct device_spec *d = &spec->devices[i];
         const char *path = arena_str(mem, d->host);
+        if (path[0] != '/')
+            continue; /* cdi.h */
         s.access = d->access.len > 0 ? arena_str(mem, d->access) : "rwm";
-        if (path[0] != '/' || !add_path(&s, path, d->at.len > 0 ? arena_str(mem, d->at) : path)) {
+        if (!add_path(&s, path, d->at.len > 0 ? arena_str(mem, d->at) : path)) {
             snprintf(why, why_size, "this host has no device %s", path);
             rc = CHILD_HOST;
         }

@@ -1,6 +1,6 @@
 #ifndef KITH_RUNNER_DEVICES_H
 #define KITH_RUNNER_DEVICES_H
-/* Finds the device nodes of this host that a container gets: those that it names, or all if it is privileged. */
+/* Finds the device nodes of this host that a container gets: those that it names by path, or all if privileged. */
 #include "runtime/container.h"
 
 /* A directory stands for the devices below it. 0 with the list in mem, or CHILD_HOST and the reason in *why. */

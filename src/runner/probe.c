@@ -1,6 +1,7 @@
 #include "runner/probe.h"
 
 #include "daemon/transfer/program.h"
+#include "runner/cdi.h"
 #include "runner/child.h"
 #include "runner/devices.h"
 #include "runner/fetch.h"
@@ -54,8 +55,8 @@ static int need_path(struct probe_run *p, struct bytes path)
 static int probe_container(struct probe_run *p)
 {
     const struct container_spec *spec = &p->intent.container;
-    const struct container_device *devices;
-    uint32_t devices_n;
+    struct container_plan plan = {0};
+    struct container_user who = {0};
     int rc = geteuid() != 0          ? lacks(p, "kithd that runs as root")
              : is_program(p, "runc") ? 0
                                      : lacks(p, "runc");
@@ -65,7 +66,9 @@ static int probe_container(struct probe_run *p)
         if (spec->mounts[i].kind == MOUNT_KIND_HOST && spec->mounts[i].must_exist)
             rc = need_path(p, spec->mounts[i].host);
     if (rc == 0)
-        rc = devices_find(spec, &devices, &devices_n, &p->mem, p->why, sizeof p->why);
+        rc = devices_find(spec, &plan.devices, &plan.devices_n, &p->mem, p->why, sizeof p->why);
+    if (rc == 0)
+        rc = cdi_apply(spec, &plan, &who, &p->mem, p->why, sizeof p->why);
     return rc != 0 ? rc : fetch(p, image_reference_of(spec, &p->mem));
 }
 

@@ -128,22 +128,29 @@ static void put_default(struct buf *out, const struct container_plan *p, const c
     struct bytes key = bytes_str(name);
 
     if (!is_set(p->intent->env, p->intent->env_n, key) &&
-        !is_set(p->image->env, p->image->env_n, key))
+        !is_set(p->image->env, p->image->env_n, key) && !is_set(p->cdi.env, p->cdi.env_n, key))
         put_variable(out, &(struct pair){key, value});
 }
 
-/* The service's variables override the image's. */
+/* The service's variables override the image's, and those of CDI devices override both. */
 static void put_env(struct buf *out, const struct container_plan *p)
 {
     const struct run_intent *in = p->intent;
 
     buf_str(out, "\"env\":[");
     for (uint32_t i = 0; i < p->image->env_n; i++) {
-        if (!is_set(in->env, in->env_n, p->image->env[i].key))
+        if (!is_set(in->env, in->env_n, p->image->env[i].key) &&
+            !is_set(p->cdi.env, p->cdi.env_n, p->image->env[i].key))
             put_variable(out, &p->image->env[i]);
     }
-    for (uint32_t i = 0; i < in->env_n; i++)
-        put_variable(out, &in->env[i]);
+    for (uint32_t i = 0; i < in->env_n; i++) {
+        if (!is_set(p->cdi.env, p->cdi.env_n, in->env[i].key))
+            put_variable(out, &in->env[i]);
+    }
+    for (uint32_t i = 0; i < p->cdi.env_n; i++) {
+        if (!is_set(p->cdi.env + i + 1, p->cdi.env_n - i - 1, p->cdi.env[i].key))
+            put_variable(out, &p->cdi.env[i]);
+    }
     put_default(out, p, "PATH",
                 bytes_str("/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"));
     if (in->container.hostname.len)
@@ -376,10 +383,42 @@ static void put_devices(struct buf *out, const struct container_plan *p)
     for (uint32_t i = 0; i < p->devices_n && !p->intent->container.privileged; i++) {
         const struct container_device *d = &p->devices[i];
 
+        if (!*d->access)
+            continue;
         buf_printf(out, ",{\"allow\":true,\"type\":\"%c\",\"major\":%u,\"minor\":%u,\"access\":",
                    d->block ? 'b' : 'c', d->major, d->minor);
         put_text(out, bytes_str(d->access));
         buf_byte(out, '}');
+    }
+    buf_str(out, "]},");
+}
+
+static void put_hook(struct buf *out, const struct cdi_hook *hook)
+{
+    buf_str(out, out->data[out->len - 1] == '[' ? "{\"path\":" : ",{\"path\":");
+    put_text(out, hook->path);
+    if (hook->timeout_s)
+        buf_printf(out, ",\"timeout\":%" PRIu32, hook->timeout_s);
+    buf_str(out, ",\"args\":[");
+    put_texts(out, hook->args, hook->args_n);
+    buf_str(out, "],\"env\":[");
+    put_texts(out, hook->env, hook->env_n);
+    buf_str(out, "]}");
+}
+
+static void put_hooks(struct buf *out, const struct cdi_edits *cdi)
+{
+    static const char *const names[] = {"prestart",       "createRuntime", "createContainer",
+                                        "startContainer", "poststart",     "poststop"};
+
+    if (!cdi->hooks_n)
+        return;
+    for (size_t n = 0; n < sizeof(names) / sizeof(*names); n++) {
+        buf_printf(out, "%s\"%s\":[", n ? "]," : "\"hooks\":{", names[n]);
+        for (uint32_t i = 0; i < cdi->hooks_n; i++) {
+            if (bytes_equal_str(cdi->hooks[i].name, names[n]))
+                put_hook(out, &cdi->hooks[i]);
+        }
     }
     buf_str(out, "]},");
 }
@@ -416,5 +455,6 @@ void container_config(struct buf *out, const struct container_plan *p)
     buf_byte(out, ',');
     put_process(out, p);
     put_mounts(out, p);
+    put_hooks(out, &p->cdi);
     put_linux(out, p);
 }

@@ -56,6 +56,7 @@ struct container_plan {
     uint32_t mounts_n;
     const struct container_device *devices;
     uint32_t devices_n;
+    struct cdi_edits cdi;     /* its variables and hooks; the rest is in the lists above */
     struct bytes seccomp;     /* JSON; empty: no filter */
     const char *secrets;      /* the directory with their files; NULL: it has none */
     uint64_t grantable;       /* the capabilities that this process can pass on */

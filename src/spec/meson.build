@@ -8,6 +8,7 @@ kith_spec = static_library(
         'artifact_keys.c',
         'batch_file.c',
         'check_keys.c',
+        'cdi_file.c',
         'config.c',
         'container_keys.c',
         'container_settings.c',

@@ -167,11 +167,37 @@ static bool check_sysctl(const struct service_spec *spec, struct bytes name, str
                   BYTES_ARG(name));
 }
 
+/* VENDOR/CLASS=NAME, by the Container Device Interface. */
+static bool is_cdi_name(struct bytes name)
+{
+    const char *separators = "/=";
+    size_t part_len = 0;
+
+    for (size_t i = 0; i < name.len; i++) {
+        char c = (char)name.data[i];
+        bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+
+        if (part_len && *separators && c == *separators) {
+            separators++;
+            part_len = 0;
+        } else if (plain || (part_len && (c == '-' || c == '_' || c == '.' || c == ':'))) {
+            part_len++;
+        } else {
+            return false;
+        }
+    }
+    return !*separators && part_len;
+}
+
 static bool check_device(const struct device_spec *d, struct buf *why)
 {
+    if (is_cdi_name(d->host))
+        return (!d->at.len && !d->access.len) ||
+               refuse(why, "a CDI device has no path or access: its CDI file sets them");
     if (!is_absolute(d->host) || (d->at.len && !is_mount_point(d->at)))
         return refuse(why,
-                      "the device " BYTES_FMT " is no absolute path; CDI names are not supported",
+                      "the device " BYTES_FMT
+                      " needs absolute paths, or a CDI name such as nvidia.com/gpu=0",
                       BYTES_ARG(d->host));
     for (size_t i = 0; i < d->access.len; i++) {
         if (d->access.data[i] != 'r' && d->access.data[i] != 'w' && d->access.data[i] != 'm')

@@ -5,6 +5,7 @@
  *     kith-image copy STORE REFERENCE MOST_BYTES   the same without the registry; kithd runs it for a second copy
  *     kith-image serve STORE REFERENCE MOST_BYTES  sends it to another host; without a reference it resolves tags
  *     kith-image resolve STORE                   resolves tags for a client, see image/image_resolve.h
+ *     kith-image cdi NAME...                     prints what CDI devices add to a container
  *     kith-image get URL FILE                    is run by the former for an artifact
  *     kith-image unzstd FROM TO                  is run by the former for a zstd layer
  *     kith-image sweep STORE LOGS                removes all that nothing runs, see runner/clean.h
@@ -20,6 +21,7 @@
 #include "daemon/transfer/program.h"
 #include "image/image_artifact.h"
 #include "image/image_blobs.h"
+#include "image/image_cdi.h"
 #include "image/image_fetch.h"
 #include "image/image_json.h"
 #include "image/image_layers.h"
@@ -300,6 +302,8 @@ int main(int argc, char **argv)
         puts("kith-image " KITH_VERSION);
         return 0;
     }
+    if (argc > 2 && strcmp(argv[1], "cdi") == 0)
+        return image_cdi_print(argv + 2, (unsigned)argc - 2);
     if (argc == 4 && strcmp(argv[1], "get") == 0)
         return artifact_get(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "unzstd") == 0)

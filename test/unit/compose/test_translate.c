@@ -359,6 +359,46 @@ static void no_value_under_any_key_crashes(void **state)
     arena_deinit(&mem);
 }
 
+static void requests_for_gpus_become_cdi_names(void **state)
+{
+    static const char *const cases[][2] = {
+        {"gpus: all", "nvidia.com/gpu=all "},
+        {"gpus: [{driver: amd, count: 2}]", "amd.com/gpu=0 amd.com/gpu=1 "},
+        {"devices: [a.com/b=c, /dev/a], gpus: [{driver: cdi, device_ids: [a.com/b=c, a.com/b=d]}]",
+         "a.com/b=c /dev/a a.com/b=d "},
+        {"deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}",
+         "nvidia.com/gpu=all "},
+        {"deploy: {resources: {reservations: {devices: [{capabilities: [gpu], device_ids: ['3']}]}}}",
+         "nvidia.com/gpu=3 "},
+    };
+    static const char *const refusals[][2] = {
+        {"devices: ['a.com/b=c:/dev/b']", "no target"},
+        {"devices: [gpu0]", "CDI name"},
+        {"gpus: [{count: 1, device_ids: ['0']}]", "either count or device_ids"},
+        {"gpus: [{count: 1000000000}]", "at most 64 devices"},
+        {"gpus: [{options: {a: b}}]", "no driver options"},
+        {"deploy: {resources: {reservations: {devices: [{capabilities: [tpu]}]}}}",
+         "use the driver"},
+    };
+    char text[256];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        snprintf(text, sizeof(text), "services: {a: {image: a, %s}}", cases[i][0]);
+        const struct container_spec *container = &plain(text)->container;
+        const char *names = "";
+
+        for (uint32_t k = 0; k < container->devices_n; k++)
+            names = arena_printf(&l.mem, "%s" BYTES_FMT " ", names,
+                                 BYTES_ARG(container->devices[k].host));
+        assert_string_equal(names, cases[i][1]);
+    }
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(*refusals); i++) {
+        snprintf(text, sizeof(text), "services: {a: {image: a, %s}}", refusals[i][0]);
+        refuse(text, (struct translate_options){0}, refusals[i][1]);
+    }
+}
+
 static void long_names_stay_apart(void **state)
 {
     (void)state;
@@ -381,6 +421,7 @@ int main(void)
         cmocka_unit_test(refusals_name_the_key_and_can_be_ignored),
         cmocka_unit_test(every_scalar_key_changes_the_service_or_is_reported),
         cmocka_unit_test(no_value_under_any_key_crashes),
+        cmocka_unit_test(requests_for_gpus_become_cdi_names),
         cmocka_unit_test(long_names_stay_apart),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
 unit_modules = [
     'alert_file', 'batch_file', 'heal_file', 'residency_file', 'rule_file',
-    'config', 'container_settings', 'encoding',
+    'cdi_file', 'config', 'container_settings', 'encoding',
     'edge_keys',
     'errors',
     'flag_file',
