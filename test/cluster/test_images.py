@@ -269,7 +269,7 @@ def memory_runs_out(cluster):
 
 def a_busy_registry(cluster):
     """A registry that answers 429 is waited for."""
-    server = images.Busy(BUSY, REGISTRY, 2)
+    server = images.Busy(BUSY, REGISTRY, 2, part="/blobs/")  # not the lookup of the tag, which `kith apply` waits for
     apply(cluster, ONE % ("patient", BUSY + "/web:1"))
     reason(cluster, "patient", "too many requests")
     cluster.wait_healthy(60, services=["patient"])
