@@ -29,6 +29,18 @@ static void take_answer(const struct resolved_images *answer, struct image_facts
     }
 }
 
+/* An earlier release does not answer at all. An empty request shows that without the long wait for a registry. */
+static struct ask ask_for_digests(struct kith *k, const struct resolve_images *request)
+{
+    struct resolve_images empty = {.service = request->service, .stack = request->stack};
+    struct ask a = ask_once(k, WIRE_RESOLVE_IMAGES, &empty, ASK_TIMEOUT_MS);
+
+    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_RESOLVED_IMAGES)
+        return a;
+    return ask_once(k, WIRE_RESOLVE_IMAGES, request,
+                    (int)(request->timeout_s + ANSWER_MARGIN_S) * 1000);
+}
+
 /* For the images without a digest. The hosts' errors replace those in *why. A cluster that refuses the request, as an
  * older one does, leaves *why as it is: what the caller sends next is refused too, or works without digests. */
 static void ask_hosts(struct kith *k, struct resolve_images request, struct image_facts *images,
@@ -44,11 +56,10 @@ static void ask_hosts(struct kith *k, struct resolve_images request, struct imag
     }
     if (!request.references_n || wire_check(&resolve_images_struct, &request, &err))
         return;
-    struct ask a = ask_once(k, WIRE_RESOLVE_IMAGES, &request,
-                            (int)(request.timeout_s + ANSWER_MARGIN_S) * 1000);
+    struct ask a = ask_for_digests(k, &request);
 
     if (a.result != KITH_CLIENT_OK) {
-        buf_str(why, "the hosts were asked to resolve the images, and did not answer\n");
+        buf_str(why, "the host did not resolve the images: it may run an earlier release\n");
     } else if (a.kind == WIRE_RESOLVED_IMAGES) {
         const struct resolved_images *answer = a.answer;
 

@@ -46,6 +46,15 @@ static void begin(struct image_tags *all, struct context *c, struct turn *t,
     buf_deinit(&encoded);
 }
 
+static void answer_nothing(struct turn *t, const struct incoming *in)
+{
+    struct buf out = {0};
+
+    resolved_images_encode(&out, &(struct resolved_images){0});
+    reply_send(t, in, WIRE_RESOLVED_IMAGES, &out);
+    buf_deinit(&out);
+}
+
 void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *t,
                         const struct incoming *in)
 {
@@ -58,6 +67,8 @@ void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *
     else if (members_feature(c->catalog.members) < FEATURE_IMAGES)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run a version that cannot pin images: upgrade them first");
+    else if (!request.references_n)
+        answer_nothing(t, in);
     else if (all->count >= IMAGE_TAGS_REQUESTS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "this host is resolving too many images: try again");
     else
