@@ -243,7 +243,7 @@ static struct tree *resolve_extends(struct loader *l, const struct unit *unit,
         return service;
     if (l->c->errors_n || !may_follow(l, "extends", &trail, extends->at))
         return NULL;
-    struct tree *others = tree_is_scalar(file) ? services_of_file(l, unit, file) : services;
+    struct tree *others = file && tree_is_scalar(file) ? services_of_file(l, unit, file) : services;
     struct tree *base = tree_get(others, tree_text(extends, "service"));
 
     if (!l->c->errors_n && (!base || base->kind != TREE_MAP))

@@ -86,7 +86,7 @@ static kith_time start_deadline(const struct kith *k)
 
 static bool is_over(const struct job_info *j)
 {
-    return j && (j->ended_ms || j->lost || strcmp(job_result(j), "stopped") == 0);
+    return j->ended_ms || j->lost || strcmp(job_result(j), "stopped") == 0;
 }
 
 static int not_begun(const struct run *r)
@@ -102,7 +102,7 @@ static int await_container(struct kith *k, void *arg)
     const struct run *r = arg;
     const struct job_info *j = look(k, r);
 
-    if (is_over(j))
+    if (j && is_over(j))
         return j->exit_status ? end_as(j) : kith_failed("it ended without its input");
     if (ask_now() < r->until_us)
         return KITH_DONE;
@@ -118,7 +118,7 @@ static int follow(struct kith *k, struct run *r)
     while (status == KITH_DONE) {
         arena_reset(&k->mem);
         const struct job_info *j = look(k, r);
-        bool over = is_over(j);
+        bool over = j && is_over(j);
         struct job_info last = over ? *j : (struct job_info){0};
         struct buf reason = {0};
 

@@ -278,7 +278,7 @@ static void replicate(struct blobs *b, struct context *c, struct turn *t)
     while (state_walk(t->state, TABLE_ID_STORED, &row)) {
         struct bytes digest = blob_of(&row);
 
-        if (!blob_digest_ok(digest) || stored_rows_read(t, &c->self, digest, &own))
+        if (!digest.len || !blob_digest_ok(digest) || stored_rows_read(t, &c->self, digest, &own))
             continue;
         struct blob_copies is = blobs_copies(c, t, digest);
 
