@@ -243,8 +243,8 @@ static bool is_free(struct place *p, const struct catalog *c, struct turn *t, st
         return false;
     v->former_name = node_name(c, &former->row.node);
     v->why = "it serves another slot";
-    if (is_elsewhere(c, i, &v->slot))
-        return true;
+    if (is_elsewhere(c, i, &v->slot)) /* else it and its host can swap two slots without end */
+        return !is_news(p, t, former);
     if (node_lives(c, &former->row.node))
         return is_given_back(p, t, i, v) &&
                (v->slot.len != SLOT_NODE_LEN || i->state == INSTANCE_STATE_REFUSED);

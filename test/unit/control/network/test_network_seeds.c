@@ -521,10 +521,18 @@ static void stacks_stay_apart_and_addresses_end_unique(void **state)
     assert_true(moved_blocks || count < 20);
 }
 
+/* After a partition two slots name one instance, and its host answers each placement in the same rhythm. */
+static void two_slots_do_not_swap_an_instance_without_end(void **state)
+{
+    (void)state;
+    play(1858);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(stacks_stay_apart_and_addresses_end_unique),
+        cmocka_unit_test(two_slots_do_not_swap_an_instance_without_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -363,10 +363,11 @@ static void run_seed(uint64_t seed)
 static void test_a_volume_never_has_two_homes_or_loses_a_write(void **state)
 {
     (void)state;
-    const char *seeds = getenv("KITH_SEEDS");
+    const char *seeds = getenv("KITH_SEEDS"), *from = getenv("KITH_SEED");
+    uint64_t first = from ? strtoull(from, NULL, 10) : 1;
 
-    for (uint64_t seed = 1; seed <= (seeds ? strtoull(seeds, NULL, 10) : SEEDS); seed++)
-        run_seed(seed);
+    for (uint64_t k = 0; k < (seeds ? strtoull(seeds, NULL, 10) : SEEDS); k++)
+        run_seed(first + k);
 }
 
 static void test_the_sweep_keeps_the_files_that_a_version_ships(void **state)
