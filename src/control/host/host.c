@@ -391,7 +391,7 @@ static bool retire(struct locals *locals, struct context *c, struct turn *t, str
     if (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING || local_named(c, i) ||
         i->lease.ends || c->leaving ||
         (s && s->known &&
-         (run_here_is_kept(locals, i) || run_here_is_witness(c, t, i) || has_copy(c, i))))
+         (run_here_is_kept(locals, i) || run_here_is_witness(locals, c, t, i) || has_copy(c, i))))
         return false;
     if (s && s->known && i->state != INSTANCE_STATE_REFUSED && t->now_us < until_us) {
         *at_us = kith_time_min(*at_us, until_us);

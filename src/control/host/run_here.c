@@ -138,13 +138,32 @@ void run_here_review(struct locals *locals, struct context *c, struct turn *t, s
     lifecycle_rest(locals, c, t, i, INSTANCE_STATE_STOPPED);
 }
 
-bool run_here_is_witness(const struct context *c, const struct turn *t, const struct local *i)
+/* Its claim may still be on its way, or may have been granted while this host was away. */
+static bool may_be_granted(const struct locals *locals, const struct turn *t, const struct local *i)
+{
+    struct arena mem = {0};
+    struct job_row row = claims_read(t->state, &i->service, &mem);
+    struct local *other;
+    bool latest = true;
+
+    for (uint32_t k = 0; k < row.runs_n; k++)
+        latest = latest && row.runs[k].run_ms < i->run_ms;
+    arena_deinit(&mem);
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        latest = latest && !(other->run_ms > i->run_ms && ulid_equal(&other->service, &i->service));
+    }
+    return latest;
+}
+
+bool run_here_is_witness(const struct locals *locals, const struct context *c, const struct turn *t,
+                         const struct local *i)
 {
     if (!i->run_ms || i->run_superseded || (i->state != INSTANCE_STATE_REFUSED && !is_unstarted(i)))
         return false;
     struct job_run grant = grant_of(t, i);
 
-    return is_here(c, &grant);
+    return is_here(c, &grant) || (is_unstarted(i) && may_be_granted(locals, t, i));
 }
 
 bool run_here_is_hopeless(const struct turn *t, const struct local *i)

@@ -24,9 +24,10 @@ bool run_here_is_kept(const struct locals *locals, const struct local *i);
 /* Reports a run that this host was granted and will not start: because it may have started it before, or because the
  * other side of a partition placed a run for another time. */
 void run_here_review(struct locals *locals, struct context *c, struct turn *t, struct local *i);
-/* This host was granted it and did not start it. Its row has to say so until it starts the run, or another host is
- * granted it. */
-bool run_here_is_witness(const struct context *c, const struct turn *t, const struct local *i);
+/* This host was granted it, or may be, and did not start it. Its row has to say so until it starts the run, or another
+ * host is granted it. */
+bool run_here_is_witness(const struct locals *locals, const struct context *c, const struct turn *t,
+                         const struct local *i);
 /* This host could not start it, and others have had their turn: it is handed on no more, and has failed. */
 bool run_here_is_hopeless(const struct turn *t, const struct local *i);
 
