@@ -21,10 +21,10 @@ bool image_catalog_file_read(struct image_catalog *ret, const char *store, struc
 const struct image_entry *image_catalog_file_find(const char *store, struct bytes reference,
                                                   struct arena *mem)
 {
-    struct image_catalog catalog;
-    (void)image_catalog_file_read(&catalog, store, mem);
-    for (uint32_t i = 0; i < catalog.images_n; i++)
-        if (bytes_equal(catalog.images[i].reference, reference))
-            return &catalog.images[i];
+    struct image_catalog *catalog = arena_alloc(mem, sizeof *catalog);
+    (void)image_catalog_file_read(catalog, store, mem);
+    for (uint32_t i = 0; i < catalog->images_n; i++)
+        if (bytes_equal(catalog->images[i].reference, reference))
+            return &catalog->images[i];
     return NULL;
 }

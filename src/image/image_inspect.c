@@ -96,12 +96,14 @@ static void start(struct inspection *x, bool config, struct arena *mem)
 static struct bytes take_output(int fd, struct arena *mem)
 {
     struct stat st;
+
+    if (fd < 0)
+        return (struct bytes){0};
     size_t size = fstat(fd, &st) == 0 && st.st_size <= OUTPUT_MAX_BYTES ? (size_t)st.st_size : 0;
     char *data = arena_alloc(mem, size + 1);
     ssize_t got = size ? pread(fd, data, size, 0) : 0;
 
-    if (fd >= 0)
-        close(fd);
+    close(fd);
     return bytes_of(data, got > 0 ? (size_t)got : 0);
 }
 

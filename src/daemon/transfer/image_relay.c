@@ -23,12 +23,14 @@ struct caller {
     struct stream *stream; /* NULL: it has not said yet what it wants */
 };
 
+LIST_HEAD(caller_list, caller);
+
 struct image_relay {
     const struct image_relay_config *config;
     struct ulid cluster;
     int listener; /* -1: none yet */
     struct pollset_item item;
-    LIST_HEAD(, caller) callers;
+    struct caller_list callers;
     unsigned served;
 };
 

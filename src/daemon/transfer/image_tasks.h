@@ -4,14 +4,14 @@
 #include "daemon/transfer/image_relay.h"
 #include "wire/event.h"
 
-struct image_task;
+LIST_HEAD(image_task_list, image_task);
 
 struct image_tasks { /* the caller fills in all but `running`; what it points to is borrowed */
     const struct image_relay_config *config;
     struct image_relay *relay;
     void (*done)(void *arg, const struct event_data_moved *e);
     void *arg;
-    LIST_HEAD(, image_task) running;
+    struct image_task_list running;
 };
 
 void image_tasks_effect(struct image_tasks *all, const struct effect_images *e);
