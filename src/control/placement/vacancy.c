@@ -338,7 +338,7 @@ void vacancy_look(struct place *p, const struct catalog *c, struct turn *t, stru
         v->runs = find_there(v);
         if (!v->runs)
             v->runs = find_leaving(p, c, t, v);
-    } else if (placement_answers(c, v->former) && catalog_placed(c, v->former)) {
+    } else if (v->former && placement_answers(c, v->former) && catalog_placed(c, v->former)) {
         v->kind = VACANCY_SILENT;
     }
 }

@@ -228,6 +228,22 @@ static void test_services_wait_for_a_lost_home_until_told_otherwise(void **state
     finish(w);
 }
 
+static void test_a_new_replica_waits_for_a_lost_home(void **state)
+{
+    (void)state;
+    unsigned home;
+    struct world *w = with_group(&home);
+
+    world_power_off(w, home);
+    world_pass(w, KITH_MIN);
+    world_change(w, (home + 1) % HOSTS, COMMAND_KIND_SCALE, "web", 3, false);
+    world_pass(w, KITH_MIN);
+    assert_int_equal(world_running(w, "web"), 0);
+    world_restart(w, home);
+    world_until(w, world_running_on(w, home, "web") == 3, KITH_MIN);
+    world_free(w);
+}
+
 static void test_a_home_needs_no_majority_and_a_change_does(void **state)
 {
     (void)state;
@@ -407,6 +423,7 @@ int main(void)
         cmocka_unit_test(test_a_drain_takes_the_volumes_along),
         cmocka_unit_test(test_a_drain_leaves_what_writes_to_a_host_path),
         cmocka_unit_test(test_services_wait_for_a_lost_home_until_told_otherwise),
+        cmocka_unit_test(test_a_new_replica_waits_for_a_lost_home),
         cmocka_unit_test(test_a_home_needs_no_majority_and_a_change_does),
         cmocka_unit_test(test_only_an_unmounted_volume_is_removed),
         cmocka_unit_test(test_a_service_cannot_mount_volumes_of_two_hosts),
