@@ -45,6 +45,7 @@ struct proxy {
     struct pollset_item reports;
     struct ulid instance; /* zero: none runs */
     bool ends;
+    bool starting; /* its first worker has not answered yet */
     enum proxy_state state;
     unsigned socket;     /* the number of that at which HAProxy takes commands, */
     unsigned next;       /* and of the worker's that reads the file */
@@ -331,7 +332,8 @@ void proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file 
     p->next = proxy_next_socket(p);
     if (!ulid_is_zero(&p->instance))
         hear(p, worker_at(p, p->socket));
-    if (ulid_is_zero(&p->instance))
+    p->starting = ulid_is_zero(&p->instance);
+    if (p->starting)
         start(p, file, now_us);
     else
         reload(p);
@@ -419,6 +421,13 @@ static bool has_given_up(struct proxy *p, kith_time now_us)
     return count_reloads(p, &failed) > p->reloads && failed;
 }
 
+/* A start that fails ends the process. Another attempt would kill one that has no signal handlers yet. */
+static bool is_slow_to_start(const struct proxy *p, kith_time now_us)
+{
+    kith_time took_us = now_us - p->loaded_us;
+    return p->starting && took_us > PROXY_LOAD_US && took_us < PROXY_START_US;
+}
+
 static void look(struct proxy *p, kith_time now_us)
 {
     long worker = worker_at(p, p->next);
@@ -429,6 +438,9 @@ static void look(struct proxy *p, kith_time now_us)
         proxy_socket_clean(p->place, p->socket);
         set_problem(p, NULL);
         hear(p, worker);
+    } else if (is_slow_to_start(p, now_us)) {
+        set_problem(p, "HAProxy is slow to start; the host may be overloaded");
+        p->look_us = now_us + PROXY_MASTER_US;
     } else if (has_given_up(p, now_us)) {
         read_problem(p);
         bool former = worker_at(p, p->socket) != 0;

@@ -16,6 +16,7 @@
 
 #define PROXY_ANSWER_MS 1000
 #define PROXY_LOAD_US   (20 * KITH_SEC) /* a worker that is not up by then will not be */
+#define PROXY_START_US  (5 * KITH_MIN)  /* the same for the first worker */
 #define PROXY_LOOK_US   (10 * KITH_MS)  /* whether it is up, */
 #define PROXY_MASTER_US (300 * KITH_MS) /* and whether its master gave up */
 #define PROXY_WELL_US   (10 * KITH_SEC) /* what ran for so long is started again at once, */
