@@ -189,7 +189,8 @@ class Kith(Side):
         return [i["pid"] for i in self.instances(service) if i["state"] == "running"]
 
     def is_stopped(self, service):
-        return [s["state"] for s in json.loads(self.kith("ps", "-o", "json")) if s["name"] == service][0] in ("completed", "failed", "exited")
+        states = {s["name"]: s["state"] for s in json.loads(self.kith("ps", "-o", "json"))}
+        return states[service] in ("completed", "failed", "exited")
 
     def is_healthy(self, _service):
         return True  # the deploy has waited for it
@@ -284,7 +285,8 @@ class Observer:
         for service, model in self.services.items():
             for port in model.get("ports", []):
                 if "published" not in port:
-                    self.seen["outside free port"] = self.named(get(outside, self.side.address, self.side.free_port(service, port["target"])))
+                    chosen = self.side.free_port(service, port["target"])
+                    self.seen["outside free port"] = self.named(get(outside, self.side.address, chosen))
                 elif port["protocol"] == "udp":
                     self.seen["outside %s/udp" % port["published"]] = self.datagram(service, int(port["published"]), port["target"])
 
@@ -401,7 +403,9 @@ def publish_images(cluster, sides, stack):
     for name in names:
         check = {"Interval": 1_000_000_000, "Retries": 4, **({"Test": ["CMD", "is-ready"]} if name == "db-with-healthcheck" else {})}
         config = {"Entrypoint": ["/bin/serve"], "Env": ["PATH=/bin", "IMAGE=" + name], "Healthcheck": check}
-        images.write_image(cluster.layout, name, layers, {**config, **({"Volumes": {"/var/lib/db": {}}} if name == "db-with-volume" else {})})
+        if name == "db-with-volume":
+            config["Volumes"] = {"/var/lib/db": {}}
+        images.write_image(cluster.layout, name, layers, config)
     for side in sides:
         with inside(side.place):
             registry = images.Registry(str(side.base), REGISTRY)
@@ -450,7 +454,7 @@ def main():
     cluster = NetworkedCluster(2)
     del cluster.peers[1]  # that host is Docker's
     with cluster, contextlib.ExitStack() as stack:
-        run_in(cluster.place(2), "sh", "-c", "ip route add default via %s && echo 0 >/proc/sys/net/ipv4/ip_forward" % cluster.outside_address)
+        run_in(cluster.place(2), "ip", "route", "add", "default", "via", cluster.outside_address)
         try:
             engine = DockerEngine(cluster.folder, cluster.place(2))
             fetched(["docker-registry"], "usr/bin/docker-registry")  # the hosts cannot download it

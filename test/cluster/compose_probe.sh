@@ -24,7 +24,7 @@ serve() {
         [ ! -d "$directory" ] || { echo start >>"$directory/by-$IMAGE"; } 2>/dev/null
     done
     for port in 3000 5000 5432 6379 7000 7001 7002 8000 8080 80; do
-        PORT=$port httpd -p "0.0.0.0:$port" -h /probe
+        LISTENS_ON=$port httpd -p "0.0.0.0:$port" -h /probe
     done
     while :; do
         sleep 1000 &
@@ -83,7 +83,7 @@ probe) wget -qO/dev/null "$1cgi-bin/who" && event healthy "$@" ;;
 *)
     printf 'Content-Type: text/plain\r\n\r\n'
     case ${0##*/} in
-    who) echo "$(hostname):$PORT" ;;
+    who) echo "$(hostname):${LISTENS_ON-}" ;;
     call) timeout 10 wget -qO- "http://$QUERY_STRING/cgi-bin/who" 2>&1 ;;
     crash) (sleep 0.2 && kill -USR2 1) >/dev/null 2>&1 & ;;
     report) report_process && report_files ;;

@@ -18,7 +18,7 @@ GRACE_S = 20
 WHO = '#!/bin/sh\nprintf "Content-Type: text/plain\\r\\n\\r\\n%s %s" "$WHO" "$REMOTE_ADDR"\n'
 DATABASE = """#!/bin/sh
 trap 'echo TERM >>/srv/data/signals; exit' TERM
-trap 'echo USR1 >>/srv/data/signals; sleep %d; echo flushed >>/srv/data/signals; exit' USR1
+trap 'echo USR1 >>/srv/data/signals; test -e /srv/data/clean || sleep %d; echo flushed >>/srv/data/signals; exit' USR1
 httpd -p 0.0.0.0:80 -h /srv
 while :; do sleep 1000 & wait; done
 """ % SHUTDOWN_S
@@ -181,7 +181,8 @@ def stack_beside_docker(one):
 def second_host(one):
     """Traffic to a second host crosses kernel WireGuard"""
     one.do("kith token new --seed %s --expires 1h --out /packages/token" % ONE)
-    one.do("sed -e '/^ExecStart=/c ExecStart=/usr/sbin/kithd --data /var/lib/two --name two --tag at=two --bind %s --token /packages/token' "
+    one.do("sed -e '/^ExecStart=/c ExecStart=/usr/sbin/kithd --data /var/lib/two --name two --tag at=two --bind %s "
+           "--token /packages/token' "
            "-e '/^Type=/a NetworkNamespacePath=/run/netns/two' -e '/^After=/a After=lan.service' /lib/systemd/system/kithd.service "
            ">/etc/systemd/system/two.service && systemctl enable --now two" % TWO)
     wait("two hosts", lambda: [m["state"] for m in json.loads(one.do("kith members -o json"))] == ["alive"] * 2, PATIENCE_S, 1)
@@ -203,7 +204,7 @@ def mesh(one):
     """HAProxy starts, and leads from a private container to one on the other host"""
     deploy(one, "--profile two --profile mesh")
     gateway = instance(one, "api")["addr"].rsplit(".", 1)[0] + ".1"
-    wait("HAProxy to be the client", lambda: answers(one, container("web"), "api", "api") == gateway, PATIENCE_S, 1)
+    wait("HAProxy to be the client", lambda: answers(one, container("web"), "api", "api") == gateway, PATIENCE_S, 10)
 
 
 def rebooted_with_a_stack(one):
@@ -224,6 +225,7 @@ def rebooted_with_a_stack(one):
 
 def stack_removed(one):
     """After the last private network, Kith's rules and links are gone and Docker's container still works"""
+    one.do(container("db") + " touch /srv/data/clean")
     one.do("kith down shop --volumes", 700)
     wait("Kith's rules and links to go", lambda: "kith" not in one.do("nft list tables; iptables -S; ip -br link"), PATIENCE_S, 2)
     check_docker(one)
