@@ -269,7 +269,8 @@ static int write_own_token(struct kith *k, const struct cluster_keys *keys, cons
     return status;
 }
 
-/* The founder's token does not stay: with it, a host that lost its data would start a second cluster with the same id. */
+/* The founder's token does not stay: with it, a host that lost its data would start a second cluster with the same
+ * id. */
 static int found(struct kith *k, const struct cluster_keys *keys, const char *addr)
 {
     int status = write_own_token(k, keys, addr, /* founder= */ true);

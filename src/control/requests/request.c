@@ -226,7 +226,8 @@ static bool receive_registry(struct control *c, struct turn *t, const struct inc
     return is;
 }
 
-/* A forgotten host deletes its data as soon as it learns of that, so it would neither use nor return a lease or a run. */
+/* A forgotten host deletes its data as soon as it learns of that, so it would neither use nor return a lease or a
+ * run. */
 static bool may_propose(const struct control *c, struct turn *t, const struct incoming *in)
 {
     const struct member *sender = members_get(c->context.catalog.members, &in->who.id);
