@@ -16,6 +16,9 @@
 /* The key under `meta` by which `kith import compose` records a service's project. */
 #define IMPORTED_FROM "compose.project"
 
+/* A tag that every host has, with its name as the value. Swarm's constraints call it so. */
+#define HOST_NAME_TAG "node.hostname"
+
 bool stack_name_ok(struct bytes name);
 
 /* STACK-SERVICE as a DNS label: lowercase, with hyphens for other characters. A name over 63 bytes is shortened, and

@@ -123,7 +123,7 @@ static const struct compose_key preference[] = {
 };
 
 static const struct compose_key placement[] = {
-    {KEY("constraints", TEXTS), .note = "`node.labels.NAME == VALUE` requires a host tag; `node.role` matches every host"},
+    {KEY("constraints", TEXTS), .note = "`node.labels.NAME == VALUE` requires a host tag, and `node.hostname == NAME` a host; `node.role` matches every host"},
     {SUB("preferences", OBJECTS, preference)},
     {KEY("max_replicas_per_node", INT), .note = "1, or at least the number of replicas"},
     {0},

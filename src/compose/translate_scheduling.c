@@ -1,4 +1,5 @@
 /* How many instances run, where, in which order, and what happens when one exits. */
+#include "base/stack_names.h"
 #include "compose/translation.h"
 
 #include "spec/service_file.h"
@@ -107,11 +108,15 @@ static void translate_constraints(struct translation *t, const struct tree *cons
         if (equals && strncmp(text, "node.labels.", 12) == 0)
             require[t->spec->require_n++] = (struct pair){
                 bytes_of(text + 12, (size_t)(equals - text - 12)), bytes_str(equals + 2)};
+        else if (equals && bytes_starts(bytes_str(text), bytes_str(HOST_NAME_TAG "==")))
+            require[t->spec->require_n++] =
+                (struct pair){bytes_str(HOST_NAME_TAG), bytes_str(equals + 2)};
         else if (strncmp(text, "node.role", 9) == 0)
             translation_note(t, "`%s` matches every host, because hosts have no roles", item->text);
         else if (strcmp(text, "node.platform.os==linux") != 0)
-            translation_refuse(t, item, "deploy.placement.constraints",
-                               "tag the hosts, and write node.labels.TAG == VALUE");
+            translation_refuse(
+                t, item, "deploy.placement.constraints",
+                "write node.hostname == HOST, or tag the hosts and write node.labels.TAG == VALUE");
     }
 }
 

@@ -291,6 +291,20 @@ def imports_do_not_replace_each_other(cluster):
     p.kith("rm", "db", "web", "--wait")
 
 
+def a_constraint_names_a_host(cluster):
+    """With node.hostname, all replicas and their volume are on that host."""
+    for peer in cluster.peers:
+        p = Project(cluster, "pinned-" + peer.name, """services:
+  db:
+    <<: *base
+    volumes: ["data:/data"]
+    deploy: {replicas: 2, placement: {constraints: ["node.hostname == ${HOST}"]}}
+volumes: {data: {}}
+""", HOST=peer.name)
+        p.kith("deploy")
+        expect("hosts", [i["node_name"] for i in p.running("db")], [peer.name] * 2)
+
+
 def main():
     images.need()
     with Cluster(2, net="127.2.160") as cluster:
@@ -301,7 +315,7 @@ def main():
         cluster.wait_alive(60)
         return story(*on(cluster, passwords_are_sealed_with_the_version, depends_on_orders_deploys, projects_stay_apart,
                          local_files_are_shipped_and_directories_seed_volumes, volumes_of_the_local_docker_are_not_overlooked,
-                         a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other))
+                         a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other, a_constraint_names_a_host))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,7 @@
 #include "control/catalog/tags.h"
 
+#include "base/stack_names.h"
+
 bool tags_are_said(const struct service_spec *spec)
 {
     return spec->require_n || spec->prefer_n || spec->over.len;
@@ -11,7 +13,7 @@ struct bytes tags_value(const struct member *host, struct bytes name)
         if (bytes_equal(host->row->tags[k].key, name))
             return host->row->tags[k].value;
     }
-    return (struct bytes){0};
+    return host->row && bytes_equal_str(name, HOST_NAME_TAG) ? host->row->name : (struct bytes){0};
 }
 
 static bool has(const struct member *host, const struct pair *tag)
