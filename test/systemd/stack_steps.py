@@ -203,7 +203,7 @@ def second_host(one):
 def mesh(one):
     """HAProxy starts, and leads from a private container to one on the other host"""
     deploy(one, "--profile two --profile mesh")
-    gateway = instance(one, "api")["addr"].rsplit(".", 1)[0] + ".1"
+    gateway = instance(one, "web")["addr"].rsplit(".", 1)[0] + ".1"
     wait("HAProxy to be the client", lambda: answers(one, container("web"), "api", "api") == gateway, PATIENCE_S, 10)
 
 
