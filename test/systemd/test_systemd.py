@@ -118,7 +118,7 @@ def restarted_with_its_system(one):
 def removed(one):
     """Removed, nothing of it runs; purged, its settings are gone"""
     one.do("apt-get remove -y kith", 300)
-    expect("processes", one.run("pgrep -a 'kith|sleep' | grep -v 'sleep [0-9]$'")[1], "")
+    expect("processes", one.run("pgrep -a 'kith|sleep' | grep -v -e 'sleep [0-9]$' -e kworker")[1], "")
     expect("units that systemd misses", one.do("systemctl list-units --all --no-legend 'kith*'"), "")
     expect("settings", one.do("ls /etc/kith"), "kithd.yaml\ntoken")
     one.do("apt-get purge -y kith", 300)
