@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -47,17 +46,12 @@ void notify_open(struct notify *n)
     const char *path = getenv("NOTIFY_SOCKET");
 
     *n = (struct notify){.fd = path ? connect_to(path) : -1, .every_us = path ? watchdog_us() : 0};
-    if (n->fd >= 0)
-        snprintf(n->path, sizeof n->path, "%s", path);
-    unsetenv("NOTIFY_SOCKET");
 }
 
 void notify_close(struct notify *n)
 {
-    if (n->fd < 0)
-        return;
-    setenv("NOTIFY_SOCKET", n->path, /* overwrite= */ 1);
-    close(n->fd);
+    if (n->fd >= 0)
+        close(n->fd);
     n->fd = -1;
 }
 

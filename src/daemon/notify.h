@@ -7,20 +7,16 @@
 #include "base/time.h"
 
 #include <stdbool.h>
-#include <sys/un.h>
 
 struct notify {
     int fd;             /* to systemd; -1: nobody asked */
     kith_time every_us; /* the watchdog hears so often; 0: there is none */
     kith_time next_us;
     bool stopping;
-    char path[sizeof(((struct sockaddr_un *)0)->sun_path)]; /* $NOTIFY_SOCKET */
 };
 
-/* Takes $NOTIFY_SOCKET out of the environment, so call it before there are threads. No child may inherit the variable:
- * runc would wait for its container to report readiness. */
+/* Reads what systemd put into the environment. */
 void notify_open(struct notify *n);
-/* Puts the variable back, for a daemon that executes itself again. */
 void notify_close(struct notify *n);
 
 void notify_ready(const struct notify *n);

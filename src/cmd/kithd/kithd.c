@@ -35,6 +35,7 @@
 #include "store/store_backup.h"
 #include <arpa/inet.h>
 #include <errno.h>
+#include <limits.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
@@ -450,10 +451,20 @@ static bool tell(const struct flags *flags, struct buf *out)
     return out->len > 0;
 }
 
+/* No child may inherit the variable: runc would wait for its container to report readiness. */
+static void take_notify_socket(char ret[PATH_MAX])
+{
+    const char *path = getenv("NOTIFY_SOCKET");
+
+    snprintf(ret, PATH_MAX, "%s", path ? path : "");
+    unsetenv("NOTIFY_SOCKET");
+}
+
 int main(int argc, char **argv)
 {
     struct daemon d = {.signal_fd = -1, .notify = {.fd = -1}};
     struct buf text = {0};
+    char notify_socket[PATH_MAX] = "";
     int code = 0;
     (void)prctl(PR_SET_NAME, "kithd", 0, 0, 0); /* "exe", where it began anew from /proc/self/exe */
     keys_init();
@@ -469,6 +480,7 @@ int main(int argc, char **argv)
         if (d.flags.twice != NULL)
             log_line(LOG_WARN_, "%s is given more than once: the last one counts", d.flags.twice);
         notify_open(&d.notify);
+        take_notify_socket(notify_socket);
         raise_limits(&d);
         shape_heap();
         zsys_handler_set(NULL); /* signals are the loop's */
@@ -484,6 +496,8 @@ int main(int argc, char **argv)
         return PID1_AGAIN;
     if (code == LOOP_AGAIN) {
         setrlimit(RLIMIT_NOFILE, &d.files);
+        if (notify_socket[0])
+            setenv("NOTIFY_SOCKET", notify_socket, /* overwrite= */ 1);
         execv("/proc/self/exe", argv);
         perror("kithd: cannot start once more");
         code = 1;

@@ -50,7 +50,6 @@ static void systemd_hears_of_the_start_and_the_end(void **state)
     struct manager m = manager_new();
     struct notify n;
     notify_open(&n);
-    assert_null(getenv("NOTIFY_SOCKET"));
     notify_ready(&n);
     assert_true(hears(&m, "READY=1"));
     notify_turns(&n, KITH_SEC);
@@ -60,7 +59,6 @@ static void systemd_hears_of_the_start_and_the_end(void **state)
     notify_turns(&n, 2 * KITH_SEC);
     assert_true(hears(&m, "EXTEND_TIMEOUT_USEC=60000000"));
     notify_close(&n);
-    assert_non_null(getenv("NOTIFY_SOCKET"));
     manager_free(&m);
 }
 
