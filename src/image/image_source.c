@@ -33,17 +33,17 @@ static const char *registry_source(const char *reference, struct arena *mem)
 static int run_skopeo(struct fetch *f)
 {
     const char *name = arena_str(&f->mem, f->reference);
+    /* --src-tls-verify=true is the default, but as a flag it would override registries.conf. */
     const char *const argv[] = {"skopeo",
                                 "--debug", /* else it does not say that it waits for the registry */
                                 "copy",
                                 "--quiet",
                                 "--dest-oci-accept-uncompressed-layers",
-                                is_of_loopback(name) ? "--src-tls-verify=false"
-                                                     : "--src-tls-verify=true",
                                 image_reference_is_layout(f->reference)
                                     ? arena_str(&f->mem, image_reference_name(f->reference))
                                     : registry_source(name, &f->mem),
                                 arena_printf(&f->mem, "oci:%s:image", f->layout),
+                                is_of_loopback(name) ? "--src-tls-verify=false" : NULL,
                                 NULL};
     return fetch_patiently(f, &(struct tool){.argv = argv, .folder = f->fresh});
 }

@@ -11,6 +11,7 @@ import hashlib
 import io
 import json
 import os
+import pathlib
 import random
 import shutil
 import signal
@@ -329,9 +330,22 @@ def tag_and_digest(cluster):
 def certificates(cluster):
     """Certificates are verified for every registry but those on loopback, however its name begins."""
     store = Store(cluster)
-    store.replace_skopeo('echo "$@" >&2; exit 1')
-    for host, verify in (("127.0.0.1:5000", "false"), ("localhost", "false"), ("127.example", "true"), ("127.0.0.1.example:1", "true")):
-        store.fetch(host + "/x:1", WRONG, "--src-tls-verify=" + verify)
+    store.replace_skopeo('case "$*" in *tls-verify=false*) echo unverified;; *) echo checked;; esac >&2; exit 1')
+    for host, said in (("127.0.0.1:5000", "unverified"), ("localhost", "unverified"), ("127.example", "checked"),
+                       ("127.0.0.1.example:1", "checked")):
+        store.fetch(host + "/x:1", WRONG, said)
+
+
+def insecure_registry(cluster):
+    """A registry without TLS is used only if registries.conf calls it insecure."""
+    pushed(cluster, Store(cluster), "plain", [noise(21, 10)])
+    for insecure in ("false", "true"):
+        store = Store(cluster)
+        config = pathlib.Path(store.scratch, ".config/containers/registries.conf")
+        config.parent.mkdir(parents=True)
+        config.write_text('[[registry]]\nprefix = "registry.invalid"\nlocation = "%s"\ninsecure = %s\n' % (REGISTRY, insecure))
+        store.replace_skopeo('HOME=%s exec %s "$@"' % (store.scratch, shutil.which("skopeo")))
+        store.fetch("registry.invalid/plain:1", *(() if insecure == "true" else (WRONG, "HTTPS")))
 
 
 def registry_unavailable(cluster):
@@ -427,7 +441,7 @@ def given_images(cluster):
 
 STEPS = [same_as_whole_unpacking, compressions, sharing_and_sweeping, corrupt_blobs, wrong_diff_id, limits, too_many_layers,
          killed_fetches, full_disk, concurrent_fetches, tag_and_digest, registry_unavailable, other_architecture,
-         certificates, many_layers, upgrade_from_436b2a3]
+         certificates, insecure_registry, many_layers, upgrade_from_436b2a3]
 
 
 def main():

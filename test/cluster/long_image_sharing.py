@@ -180,7 +180,8 @@ def corrupt_blobs_are_not_used(cluster):
 def deploy(cluster, image, place, token=None):
     path = pathlib.Path(cluster.folder, "shop", "compose.yaml")
     path.parent.mkdir(exist_ok=True)
-    path.write_text("services:\n  web: {image: '%s', network_mode: host, stop_grace_period: 200ms, x-kith: {place: {require: {name: %s}}}}\n"
+    path.write_text("services:\n  web: {image: '%s', network_mode: host, stop_grace_period: 200ms, "
+                    "x-kith: {place: {require: {name: %s}}}}\n"
                     % (image, place))
     env = {**os.environ, "KITH_DIR": cluster.operator, **({"KITH_TOKEN": token} if token else {})}
     return subprocess.run([cluster.program("kith"), "-a", cluster.peers[0].socket, "deploy"], cwd=path.parent, env=env,
