@@ -187,6 +187,18 @@ secrets: {key: {environment: WORD}}
     p.kith("down", "--volumes")
 
 
+def a_service_is_down_with_the_host_of_its_volume(cluster):
+    """`kith ps` does not call it starting, and a deploy fails with the reason."""
+    p = Project(cluster, "tied", """services:
+  db: {<<: *base, volumes: ["data:/data"], deploy: {placement: {constraints: [node.hostname == h2]}}}
+volumes: {data: {}}
+""")
+    p.kith("deploy")
+    cluster.peers[1].kill_host([p.running("db")[0]["pid"]])
+    wait("its state", lambda: p.states() == {"db": "down"}, 60)
+    has(p.kith("deploy", status=1), "its data are on h2, which is down")
+
+
 def main():
     images.need()
     with Cluster(2, net="127.2.171") as cluster:
@@ -195,7 +207,8 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, unknown_names_fail, run_passes_its_streams, logs_have_timestamps, sync_copies_local_changes,
-                         an_import_can_make_a_stack, a_deploy_fails_when_no_host_takes_a_service))
+                         an_import_can_make_a_stack, a_deploy_fails_when_no_host_takes_a_service,
+                         a_service_is_down_with_the_host_of_its_volume))
 
 
 if __name__ == "__main__":

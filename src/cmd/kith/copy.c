@@ -38,10 +38,11 @@ static int run_remote(struct copy *c, const char *script, const char *first, con
                       out_fd);
 }
 
-static int failed(const struct copy *c)
+/* The cause has been printed. A shell exits with 127 for a program that it does not find. */
+static int failed(const struct copy *c, int status)
 {
-    return kith_failed("the copy has failed; it needs a running %s that has sh and tar",
-                       c->instance);
+    return status == 127 ? kith_failed("the copy has failed: %s needs sh and tar", c->instance)
+                         : kith_failed("the copy has failed");
 }
 
 static int send_archive(struct copy *c, const char *directory, const char *name)
@@ -56,7 +57,7 @@ static int send_archive(struct copy *c, const char *directory, const char *name)
                             NULL, tar.fd, STDOUT_FILENO);
     int ended = local_program_end(&tar, /* abandon= */ status != 0);
 
-    return status ? failed(c) : ended;
+    return status ? failed(c, status) : ended;
 }
 
 static int copy_in(struct copy *c)
@@ -72,9 +73,8 @@ static int copy_in(struct copy *c)
             &c->mem, "f=$1; [ -d \"$f\" ] && f=$f/$2; cat >\"$f\" && chmod %o -- \"$f\"",
             st.st_mode & 0777);
 
-        status = run_remote(c, script, c->remote, name_of(c, c->local), fd, STDOUT_FILENO)
-                     ? failed(c)
-                     : KITH_DONE;
+        status = run_remote(c, script, c->remote, name_of(c, c->local), fd, STDOUT_FILENO);
+        status = status ? failed(c, status) : KITH_DONE;
     } else if (run_remote(c, "[ -d \"$1\" ]", c->remote, NULL, -1, STDOUT_FILENO) == 0) {
         status = send_archive(c, directory_of(c, c->local), name_of(c, c->local));
     } else {
@@ -95,10 +95,11 @@ static int unpack_into(struct copy *c, const char *staging)
                      ? kith_failed("cannot write in %s: %s", staging, strerror(errno))
                      : KITH_DONE;
 
-    if (status == KITH_DONE &&
-        run_remote(c, "exec tar -c -f - -C \"$1\" \"$2\"", directory_of(c, c->remote),
-                   name_of(c, c->remote), -1, fd))
-        status = failed(c);
+    if (status == KITH_DONE) {
+        status = run_remote(c, "exec tar -c -f - -C \"$1\" \"$2\"", directory_of(c, c->remote),
+                            name_of(c, c->remote), -1, fd);
+        status = status ? failed(c, status) : KITH_DONE;
+    }
     if (fd >= 0)
         close(fd);
     if (status == KITH_DONE)

@@ -74,7 +74,10 @@ void suggest_names(struct kith *k)
     const char **members = member_names(k, &members_n);
 
     for (int i = 0; kith_word(k, i); i++) {
-        if (!compare(kith_word(k, i), services, services_n))
-            (void)compare(kith_word(k, i), members, members_n);
+        const char *word = kith_word(k, i);
+        bool is_count = word[strspn(word, "0123456789")] == '\0';
+
+        if (!is_count && !compare(word, services, services_n))
+            (void)compare(word, members, members_n);
     }
 }

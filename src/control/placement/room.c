@@ -108,8 +108,9 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
     else if (fits && objected && (spec->every_host || hold_ties(spec)))
         buf_str(out, "a slot has no host yet, and can have only its own");
     else if (fits)
-        buf_str(out, "a slot has no host yet: it was not decided, or those with room for it could "
-                     "not start it");
+        buf_str(
+            out,
+            "a slot has no host yet: it is being placed, or the hosts with room have refused it");
     else if (barred)
         buf_str(out, "no host has the tags that place.require names (`kithd --tag`)");
     else if (!most_cpu)

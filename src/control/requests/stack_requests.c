@@ -8,6 +8,7 @@
 #include "control/host/preflight.h"
 #include "control/network/confining.h"
 #include "control/placement/choice.h"
+#include "control/placement/hold.h"
 #include "control/placement/room.h"
 #include "control/requests/rollout.h"
 #include "wire/text.h"
@@ -79,12 +80,36 @@ static struct bytes refusal_of(const struct listing *l, const struct service *s,
 }
 
 /* Either the host of a slot has refused it, or a slot needs a host and none fits. The coordinator keeps trying. */
+/* The host that has its data and is down; NULL: there is none. */
+static const struct ulid *awaited_host(const struct catalog *c, const struct service *s)
+{
+    struct placement *p;
+
+    if (!hold_ties(service_spec(c, s)))
+        return NULL;
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        const struct ulid *node = &p->row.node;
+
+        if (service_wants_slot(c, s, &p->slot) && !ulid_is_zero(node) && !node_lives(c, node) &&
+            !node_restarts(c, node))
+            return node;
+    }
+    return NULL;
+}
+
 static void print_block(struct buf *out, const struct listing *l, const struct service *s)
 {
     const struct catalog *c = &l->c->catalog;
+    const struct ulid *down = awaited_host(c, s);
     uint32_t placed = 0;
     struct placement *p;
 
+    if (down) {
+        buf_printf(out, "its data are on " BYTES_FMT ", which is down",
+                   BYTES_ARG(node_name(c, down)));
+        return;
+    }
     TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
     {
         if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node))
@@ -116,13 +141,16 @@ static struct bytes find_block(const struct listing *l, const struct service *s)
     return ret;
 }
 
-static const char *state_of(const struct service *s, const struct service_spec *spec,
-                            const struct progress *p, const struct stack_service *info)
+static const char *state_of(const struct catalog *c, const struct service *s,
+                            const struct service_spec *spec, const struct progress *p,
+                            const struct stack_service *info)
 {
     if (s->row.desired != DESIRED_RUNNING)
         return s->row.desired == DESIRED_STOPPED ? "stopped" : "removing";
     if (!info->settled && info->failure.len)
         return p->well ? "degraded" : "failed";
+    if (!info->settled && !s->job && awaited_host(c, s))
+        return p->well ? "degraded" : "down";
     if (!info->settled)
         return p->well > p->changed ? "updating" : "starting";
     if (s->job)
@@ -221,7 +249,7 @@ static struct stack_service describe_service(const struct listing *l, const stru
     info.waits = wire_text_make(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITS_MAX);
     buf_deinit(&waits);
     find_failure(l, s, &info);
-    info.state = bytes_str(state_of(s, spec, &p, &info));
+    info.state = bytes_str(state_of(&l->c->catalog, s, spec, &p, &info));
     list_hosts(l, s, &info);
     list_resources(l, s, spec, &info);
     return info;
