@@ -53,7 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct bytes texts[] = {bytes_of(data, first),
                             split ? bytes_of(split + 1, size - first - 1) : (struct bytes){0}};
     struct compose_options options = {
-        .files = {read_file, file_type, texts},
+        .files = {.read = read_file, .type = file_type, .arg = texts},
         .working_directory = "/app",
         .environment = (const char *const[]){"A=a", "EMPTY=", "HOME=/home/a", NULL},
         .paths = {(const char *const[]){"compose.yaml"}, 1},
