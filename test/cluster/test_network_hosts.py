@@ -207,7 +207,8 @@ def limited(cluster):
     wait("the limited token's program to time out",
          lambda: [i for i in first.ask("instances", "team-job") if i["state"] in ("failed", "stopped")], 60)
     expect("what it got", "ok" in first.kith("logs", "team-job").split(), False)
-    container = "service: team-box\nrun: {image: busybox}\nnetwork: %s\n"
+    image = "localhost/box@sha256:" + "0" * 64  # pinned, so that no registry is asked
+    container = "service: team-box\nrun: {image: '" + image + "'}\nnetwork: %s\n"
     for network in ("private", "{networks: {default: {external: true}}}", "{service: web}\nplace: {with: [web]}"):
         expect("the refusal of " + network, "run on service:web" in apply(container % network).stderr, True)
     expect("a network without an owner", "run on node:*" in apply(container % "{networks: {edge: {external: true}}}").stderr, True)
