@@ -31,7 +31,8 @@ class SeparateHosts(Cluster):
     def __init__(self, peers: int, net: str) -> None:
         if os.getuid() != 0 or not shutil.which("rsync") or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
             raise Skipped("it needs root, mount namespaces and rsync")
-        subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+        if subprocess.run(["mount", "--make-rprivate", "/"], check=False, capture_output=True).returncode:
+            raise Skipped("mounts cannot be made private here, as in a chroot")
         super().__init__(peers, net=net)
         self.peers: list[Any] = [SeparateHost(self, n) for n in range(1, peers + 1)]
         self.writer = shutil.copy(os.path.join(ROOT, "test/cluster/moved_database.py"), self.folder)
