@@ -162,6 +162,9 @@ const struct tally_host *choice_best(struct place *place, const struct context *
     for (size_t k = 0; k < tally->count; k++) {
         const struct tally_host *h = &tally->hosts[k];
 
+        /* A host counts itself as alive while it leaves, but refuses every new instance. */
+        if (c->leaving && ulid_equal(&h->node, &c->self))
+            continue;
         enum choice is = judge(&rules, h);
 
         *ret_fitting += is == CHOICE_FITS;

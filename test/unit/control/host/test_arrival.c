@@ -278,6 +278,32 @@ static void test_drains_in_a_chain_leave_one_copy(void **state)
     }
 }
 
+/* With a move pending, it would refuse the slot and place it again for as long as it leaves. */
+static void test_a_host_that_leaves_places_nothing_on_itself(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_db(DATA_KIND_STATE, &host);
+    unsigned target = (host + 1) % 3;
+
+    for (unsigned k = 0; k < 3; k++) /* so the move stays pending */
+        w->nodes[target].cut_from[k] = w->nodes[k].cut_from[target] = k != target;
+    move(w, host, target);
+    assert_true(world_done(w));
+    world_dead(w, target, host);
+    world_shut_down(w, (host + 2) % 3);
+    world_pass(w, 2 * KITH_SEC);
+    struct node *n = &w->nodes[host];
+    size_t rows = state_count(n->state);
+    struct turn t = world_begin(n);
+
+    control_leave(n->control, &t);
+    world_finish(n, &t);
+    world_pass(w, KITH_SEC);
+    assert_in_range(state_count(n->state), 0, rows + 2);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -289,6 +315,7 @@ int main(void)
         cmocka_unit_test(test_what_is_left_behind_is_said),
         cmocka_unit_test(test_a_drained_host_is_empty_and_used_again),
         cmocka_unit_test(test_drains_in_a_chain_leave_one_copy),
+        cmocka_unit_test(test_a_host_that_leaves_places_nothing_on_itself),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
