@@ -84,13 +84,13 @@ static kith_time end_of(const struct context *c, const struct turn *t,
 static bool is_done(const struct session_group *g, kith_time now_us)
 {
     /* The voters' confirmations of a recent renewal hang on the row (renewals.h). Its TTL removes it. */
-    if (g->own && !g->own->ended && g->counts->expired && g->own->confirmed_us &&
+    if (!g->own->ended && g->counts->expired && g->own->confirmed_us &&
         now_us < g->own->confirmed_us + g->own->ttl_ms * KITH_MS)
         return false;
     /* The voters need the replaced row until they have confirmed the takeover. */
     if (!g->counts->ended && !ulid_is_zero(&g->counts->taken_from))
         return false;
-    return g->own && (g->own != g->counts || (g->own->ended && g->n == 1));
+    return g->own != g->counts || (g->own->ended && g->n == 1);
 }
 
 static void look(struct key_store *store, struct context *c, struct turn *t)
@@ -103,6 +103,8 @@ static void look(struct key_store *store, struct context *c, struct turn *t)
 
         for (; p != g.next; p = TREE_NEXT(session_places, /* tree= */ NULL, p))
             p->end_us = decides && p == g.counts ? end_of(c, t, p) : KITH_NEVER;
+        if (!g.own)
+            continue;
         if (g.own == g.counts && session_takeover_is_void(&g))
             g.own->end_us = t->now_us;
         else if (is_done(&g, t->now_us))
