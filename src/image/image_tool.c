@@ -41,10 +41,10 @@ static uint64_t folder_bytes(const char *folder)
     return counted;
 }
 
-bool tool_has_room(const char *folder, uint64_t bytes)
+bool tool_has_room(const char *directory, uint64_t bytes)
 {
     struct statvfs s;
-    if (statvfs(folder, &s) != 0)
+    if (statvfs(directory, &s) != 0)
         return true;
     uint64_t reserve = (uint64_t)s.f_blocks * s.f_frsize / TOOL_RESERVE_SHARE;
     if (reserve > TOOL_RESERVE_MAX)

@@ -40,6 +40,6 @@ struct tool {
 enum tool_end tool_run(struct tool *t);
 
 /* Whether the disk of a directory keeps its reserve if this much is added. */
-bool tool_has_room(const char *folder, uint64_t bytes);
+bool tool_has_room(const char *directory, uint64_t bytes);
 
 #endif

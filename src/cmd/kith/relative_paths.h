@@ -8,7 +8,7 @@
 #include "spec/service_file.h"
 
 /* Replaces such programs in the specifications, and the local paths of mounts (cmd/kith/upload.h). `path` is the
- * service file's; "-": the current folder. New lists and texts lie in mem. */
+ * service file's; "-": the current directory. New lists and strings are in mem. */
 void beside_resolve(struct service_file *file, const char *path, struct arena *mem);
 
 #endif

@@ -5,7 +5,7 @@
  *
  * The executor writes nothing itself. It proposes the next number of this row, with the records that the steps wrote in
  * a rehearsal and with how far each batch is then; more than half of the voters accept one row for each number
- * (kv/paxos/proposer.h). Whoever gets the row takes in all of its records in the same turn. So an executor that dies at
+ * (kv/paxos/proposer.h). A host that gets the row merges all of its records in one step. So an executor that dies at
  * any point, or is only thought dead, has either decided or not, and its successor reads which from the row.
  *
  * Records keep the stamps of when they were decided: one that arrives late overwrites nothing newer. They are left out

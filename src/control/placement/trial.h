@@ -6,8 +6,8 @@
  *
  *   good   as many slots are well with it as were before, and none is on another version
  *   bad    some instance that has it was not well, and no further one got well with it, for the specification's
- *          `rollback`; at once when none is well with it and it could not be started or, in a stack, exited TRIAL_EXITS
- *          times
+ *          `rollback`; immediately when no instance of it is healthy and it could not be started or, in a stack,
+ *          exited TRIAL_EXITS times
  *
  * A check may pass where every call fails: so whatever was decided, a version is bad, too, when the mesh of some host
  * finds within `rollback` that calls to it fail much more often than to the one before (mesh/rollouts.h).
