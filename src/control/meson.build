@@ -214,6 +214,7 @@ kith_control_sources = files(
     'host/uptime.c',
     'host/yield.c',
     'kv/claiming.c',
+    'kv/lease_expiry.c',
     'kv/control_keys.c',
     'kv/forwarding.c',
     'kv/grants.c',

@@ -6,6 +6,7 @@
 #include "control/host/host.h"
 #include "control/host/mesh_use.h"
 #include "control/kv/claiming.h"
+#include "control/kv/lease_expiry.h"
 #include "control/kv/orphans.h"
 
 static void settle_keys(struct control *c, struct turn *t)
@@ -64,6 +65,7 @@ static bool decide(struct control *c, struct turn *t)
         due(x, c->locals.at_us);
         due(x, arrivals_settle(&c->arrivals, x, t));
         due(x, claiming_settle(&c->store, &c->locals, x, t));
+        due(x, lease_expiry_settle(&c->store, x, t));
         due(x, reads_settle(&c->reads, t));
         due(x, sealing_settle(&c->sealing, x, t));
         due(x, check_now_settle(&c->locals, &c->check_asks, x, t));

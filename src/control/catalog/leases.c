@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#define NAME_ID_MARK 0xff /* as the first byte of an id: a time that no clock will show */
+
 static void drop(struct leases *l, struct lease_known *one)
 {
     TREE_REMOVE(lease_tree, &l->tree, one);
@@ -53,10 +55,12 @@ bool leases_row(struct leases *l, const struct ulid *self, const struct row *row
         one = mem_alloc(sizeof(*one));
         *one = says;
         TREE_INSERT(lease_tree, &l->tree, one);
+        leases_expect_expiry(l, lease_over_us(one));
     } else if (one->row.number != says.row.number) {
         elsewhere = is_renewed(&one->row, &says.row) && !ulid_equal(&says.row.node, self);
         one->row = says.row;
         one->since_us = now_us;
+        leases_expect_expiry(l, lease_over_us(one));
     }
     arena_deinit(&mem);
     return elsewhere;
@@ -65,11 +69,22 @@ bool leases_row(struct leases *l, const struct ulid *self, const struct row *row
 struct ulid leases_name_id(struct bytes name)
 {
     uint64_t halves[2] = {hash64(name), hash64_pair(name, bytes_str("lease"))};
-    struct ulid id = {.b = {0xff}}; /* a time that no clock will show */
+    struct ulid id = {.b = {NAME_ID_MARK}};
 
     for (size_t i = 1; i < sizeof(id.b); i++)
         id.b[i] = (uint8_t)(halves[i / 8] >> (8 * (i % 8)));
     return id;
+}
+
+bool leases_is_name_id(const struct ulid *id)
+{
+    return id->b[0] == NAME_ID_MARK;
+}
+
+void leases_expect_expiry(struct leases *l, kith_time at_us)
+{
+    if (at_us && (!l->expiry_us || at_us < l->expiry_us))
+        l->expiry_us = at_us;
 }
 
 const struct lease_known *leases_find(const struct leases *l, const struct ulid *service,

@@ -34,6 +34,7 @@ TREE_FUNCTIONS(lease_tree, lease_known, by_slot, lease_known_compare)
 
 struct leases { /* a zeroed one is valid and empty */
     struct lease_tree tree;
+    kith_time expiry_us; /* no lease expires earlier; 0: none will */
 };
 
 void leases_deinit(struct leases *l);
@@ -42,6 +43,9 @@ void leases_deinit(struct leases *l);
 bool leases_row(struct leases *l, const struct ulid *self, const struct row *row, kith_time now_us);
 /* Stands for a service's name in the keys of the table. No service has such an id. */
 struct ulid leases_name_id(struct bytes name);
+bool leases_is_name_id(const struct ulid *id);
+/* Lowers expiry_us to `at_us`, unless that is 0. */
+void leases_expect_expiry(struct leases *l, kith_time at_us);
 /* NULL: nobody ever had it. */
 const struct lease_known *leases_find(const struct leases *l, const struct ulid *service,
                                       const struct slot *slot);

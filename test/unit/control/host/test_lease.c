@@ -65,6 +65,16 @@ static void move(struct world *w, unsigned to)
     buf_deinit(&out);
 }
 
+static void drain(struct world *w, unsigned node)
+{
+    struct change change = {.kind = COMMAND_KIND_DRAIN, .node = bytes_str(w->nodes[node].name)};
+    struct buf out = {0};
+
+    change_encode(&out, &change);
+    world_request(w, node, WIRE_CHANGE, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
 static void test_only_the_larger_part_runs_it(void **state)
 {
     (void)state;
@@ -327,6 +337,43 @@ static void test_a_forgotten_host_does_not_delay_its_successor(void **state)
     world_free(w);
 }
 
+static void test_a_restarted_daemon_does_not_wait_for_an_expired_lease(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_redis(PARTITION_QUORUM, &host);
+    unsigned other = (host + 1) % 3;
+
+    world_power_off(w, host);
+    world_change(w, other, COMMAND_KIND_STOP, "redis", 0, false); /* so no host takes the lease */
+    world_pass(w, 40 * KITH_SEC);
+    for (unsigned k = 1; k < 3; k++) {
+        world_crash(w, (host + k) % 3);
+        world_restart(w, (host + k) % 3);
+    }
+    world_change(w, other, COMMAND_KIND_START, "redis", 0, false);
+    world_until(w, world_running(w, "redis") == 1, LEASE_TERM / 2);
+    world_free(w);
+}
+
+static void test_a_new_host_waits_no_longer_for_a_lease_than_the_others(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_redis(PARTITION_QUORUM, &host);
+    unsigned other = (host + 1) % 3;
+
+    world_power_off(w, host);
+    world_change(w, other, COMMAND_KIND_RM, "redis", 0, false);
+    pass_alone(w, 15 * KITH_SEC);
+    world_join(w);
+    for (unsigned k = 1; k < 3; k++)
+        drain(w, (host + k) % 3);
+    apply_redis(w, other);
+    world_until(w, world_running_on(w, 3, "redis") == 1, 12 * KITH_SEC);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -341,6 +388,8 @@ int main(void)
         cmocka_unit_test(test_a_recreated_service_waits_for_its_predecessor),
         cmocka_unit_test(test_but_not_for_one_that_has_stopped),
         cmocka_unit_test(test_a_forgotten_host_does_not_delay_its_successor),
+        cmocka_unit_test(test_a_restarted_daemon_does_not_wait_for_an_expired_lease),
+        cmocka_unit_test(test_a_new_host_waits_no_longer_for_a_lease_than_the_others),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
