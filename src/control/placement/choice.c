@@ -88,6 +88,8 @@ static enum choice judge(const struct rules *r, const struct tally_host *h)
 
     if (every && !bytes_equal(slot_bytes(&v->slot), ulid_bytes(&h->node)))
         return CHOICE_OTHERS_SLOT;
+    if (r->context->leaving && ulid_equal(&h->node, &r->context->self))
+        return CHOICE_LEAVING;
     if (!every && !r->holder && drains_has(&r->context->drains, &h->node))
         return CHOICE_DRAINED;
     if (r->holder && !ulid_equal(&h->node, r->holder))
@@ -161,10 +163,6 @@ const struct tally_host *choice_best(struct place *place, const struct context *
     *ret_fitting = 0;
     for (size_t k = 0; k < tally->count; k++) {
         const struct tally_host *h = &tally->hosts[k];
-
-        /* A host counts itself as alive while it leaves, but refuses every new instance. */
-        if (c->leaving && ulid_equal(&h->node, &c->self))
-            continue;
         enum choice is = judge(&rules, h);
 
         *ret_fitting += is == CHOICE_FITS;

@@ -12,6 +12,7 @@ struct context;
 enum choice {
     CHOICE_FITS,
     CHOICE_OTHERS_SLOT, /* there is one slot for each host, and this is another one's */
+    CHOICE_LEAVING,     /* this host, which counts itself as alive until it exits */
     CHOICE_DRAINED,
     CHOICE_DATA,       /* the slot is bound to the host that has its data */
     CHOICE_TAGS,       /* it lacks some that the service requires */

@@ -93,6 +93,9 @@ static void say_choice(struct lines *l, struct place *place, const struct contex
     case CHOICE_OTHERS_SLOT:
         lines_add(l, "its slot there is withdrawn, or about to be placed");
         break;
+    case CHOICE_LEAVING:
+        lines_add(l, "the host is leaving the cluster");
+        break;
     case CHOICE_DRAINED:
         lines_add(l, "the host is drained: `kith undrain " BYTES_FMT "` has it used again",
                   BYTES_ARG(node_name(&c->catalog, &h->node)));
