@@ -4,6 +4,7 @@
 
 #define DIGEST_PREFIX_LEN 7  /* "sha256:" */
 #define DIGEST_SHOWN_LEN  12 /* as Docker abbreviates it */
+#define UNREADY_SHOWN     3
 
 static json_t *ready_of_service(const void *item)
 {
@@ -41,18 +42,44 @@ static const struct column stack_service_items[] = {
 };
 COLUMNS(stack_service, stack_service);
 
+/* An update that waits takes nothing away while all replicas still serve. */
+static bool is_ready(const struct stack_service *s)
+{
+    if (bytes_equal_str(s->state, "updating"))
+        return s->ready >= s->wanted;
+    return s->settled && !bytes_equal_str(s->state, "stopped") &&
+           !bytes_equal_str(s->state, "removing");
+}
+
 static json_t *ready_of_stack(const void *item)
 {
     const struct stack_info *stack = item;
     uint32_t ready = 0;
 
+    for (uint32_t i = 0; i < stack->services_n; i++)
+        ready += is_ready(&stack->services[i]);
+    return json_sprintf("%u/%u", ready, stack->services_n);
+}
+
+static json_t *unready_of_stack(const void *item)
+{
+    const struct stack_info *stack = item;
+    struct buf text = {0};
+    uint32_t count = 0;
+
     for (uint32_t i = 0; i < stack->services_n; i++) {
         const struct stack_service *s = &stack->services[i];
 
-        ready += s->settled && !bytes_equal_str(s->state, "stopped") &&
-                 !bytes_equal_str(s->state, "removing");
+        if (!is_ready(s) && ++count <= UNREADY_SHOWN)
+            buf_printf(&text, "%s" BYTES_FMT " (" BYTES_FMT ")", text.len ? ", " : "",
+                       BYTES_ARG(s->name), BYTES_ARG(s->state));
     }
-    return json_sprintf("%u/%u", ready, stack->services_n);
+    if (count > UNREADY_SHOWN)
+        buf_printf(&text, " and %u more", count - UNREADY_SHOWN);
+    json_t *ret = count ? json_string(buf_cstr(&text)) : json_null();
+
+    buf_deinit(&text);
+    return ret;
 }
 
 static json_t *volume_count(const void *item)
@@ -64,6 +91,7 @@ static const struct column stack_items[] = {
     {.name = "name", .title = "STACK", .field = "name"},
     {.name = "id", .title = "ID", .field = "id", .wide = true},
     {.title = "SERVICES READY", .as = COLUMN_MADE, .make = ready_of_stack},
+    {.title = "NOT READY", .as = COLUMN_MADE, .make = unready_of_stack},
     {.title = "VOLUMES", .as = COLUMN_MADE, .make = volume_count},
     {.name = "deployed", .title = "DEPLOYED", .field = "deployed_ms", .as = COLUMN_TIME},
     {.name = "by", .title = "BY", .field = "deployed_by"},

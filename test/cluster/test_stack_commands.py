@@ -191,12 +191,21 @@ def a_service_is_down_with_the_host_of_its_volume(cluster):
     """`kith ps` does not call it starting, and a deploy fails with the reason."""
     p = Project(cluster, "tied", """services:
   db: {<<: *base, volumes: ["data:/data"], deploy: {placement: {constraints: [node.hostname == h2]}}}
+  web:
+    <<: *base
+    environment: [VERSION]
+    depends_on: [db]
+    deploy: {placement: {constraints: [node.hostname == h1]}}
 volumes: {data: {}}
-""")
+""", VERSION=1)
     p.kith("deploy")
+    has(p.kith("stacks"), " 2/2 ")
     cluster.peers[1].kill_host([p.running("db")[0]["pid"]])
-    wait("its state", lambda: p.states() == {"db": "down"}, 60)
+    wait("its state", lambda: p.states() == {"db": "down", "web": "running"}, 60)
+    p.set(VERSION=2)
     has(p.kith("deploy", status=1), "its data are on h2, which is down")
+    wait("the update to wait for db", lambda: p.states()["web"] == "updating", 60)
+    has(p.kith("stacks"), " 1/2 ", " db (down) ")
 
 
 def main():

@@ -12,7 +12,7 @@ import {count} from "./words.js";
  */
 
 /** @type {Record<string, import("./parts.js").Tone>} */
-const TONES = {starting: "wait", updating: "wait", removing: "wait", degraded: "bad", failed: "bad", stopped: "off"};
+const TONES = {starting: "wait", updating: "wait", removing: "wait", degraded: "bad", down: "bad", failed: "bad", stopped: "off"};
 
 /** @param {string[]} items @param {(item: string) => import("./view.js").Child} show */
 function lines(items, show) {
