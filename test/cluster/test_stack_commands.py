@@ -188,7 +188,7 @@ secrets: {key: {environment: WORD}}
 
 
 def a_service_is_down_with_the_host_of_its_volume(cluster):
-    """`kith ps` does not call it starting, and a deploy fails with the reason."""
+    """`kith ps`, `kith stacks` and `kith why` report the outage, and a deploy fails with the reason."""
     p = Project(cluster, "tied", """services:
   db: {<<: *base, volumes: ["data:/data"], deploy: {placement: {constraints: [node.hostname == h2]}}}
   web:
@@ -200,12 +200,18 @@ volumes: {data: {}}
 """, VERSION=1)
     p.kith("deploy")
     has(p.kith("stacks"), " 2/2 ")
-    cluster.peers[1].kill_host([p.running("db")[0]["pid"]])
+    db = p.running("db")[0]
+    has(p.kith("why", "db"), db["id"] + " is running")
+    cluster.peers[1].kill_host([db["pid"]])
     wait("its state", lambda: p.states() == {"db": "down", "web": "running"}, 60)
     p.set(VERSION=2)
     has(p.kith("deploy", status=1), "its data are on h2, which is down")
     wait("the update to wait for db", lambda: p.states()["web"] == "updating", 60)
     has(p.kith("stacks"), " 1/2 ", " db (down) ")
+    for name in ("db", db["id"]):
+        said = p.kith("why", name)
+        has(said, "is unreachable", 'h2 does not respond; its last report was "running')
+        expect("a claim that it runs in " + said, "is running" in said, False)
 
 
 def main():

@@ -213,6 +213,31 @@ static void why_placement(struct lines *l, const struct context *c, const struct
     buf_deinit(&slot);
 }
 
+/* Its row says that it runs, but only its host could have written anything else. */
+static bool is_unconfirmed(const struct catalog *c, const struct instance *i)
+{
+    return instance_state_runs((enum instance_state)i->state) && !node_lives(c, instance_node(i)) &&
+           !instance_healthy(c, i);
+}
+
+static const char *state_text(const struct catalog *c, const struct instance *i)
+{
+    return is_unconfirmed(c, i) ? "unreachable"
+                                : instance_state_name((enum instance_state)i->state);
+}
+
+static const char *reason_text(struct lines *l, const struct catalog *c, const struct instance *i)
+{
+    struct bytes reason = instance_says(i, &l->mem)->reason;
+
+    if (!is_unconfirmed(c, i))
+        return arena_str(&l->mem, reason);
+    return arena_printf(&l->mem,
+                        BYTES_FMT " does not respond; its last report was \"%s: " BYTES_FMT "\"",
+                        BYTES_ARG(node_called(c, instance_node(i))),
+                        instance_state_name((enum instance_state)i->state), BYTES_ARG(reason));
+}
+
 static void why_instance(struct lines *l, const struct context *c, const struct instance *i)
 {
     const struct instance_row *says = instance_says(i, &l->mem);
@@ -222,13 +247,19 @@ static void why_instance(struct lines *l, const struct context *c, const struct 
 
     lines_add(l, "instance %s of " BYTES_FMT " on " BYTES_FMT " is %s", ulid_text(instance_id(i)).s,
               BYTES_ARG(s && s->known ? s->row.name : bytes_str("?")),
-              BYTES_ARG(node_called(&c->catalog, instance_node(i))),
-              instance_state_name((enum instance_state)i->state));
-    if (!node_lives(&c->catalog, instance_node(i)))
+              BYTES_ARG(node_called(&c->catalog, instance_node(i))), state_text(&c->catalog, i));
+    if (is_unconfirmed(&c->catalog, i))
+        lines_add(l, "%s", reason_text(l, &c->catalog, i));
+    else if (!node_lives(&c->catalog, instance_node(i)))
         lines_add(l, instance_healthy(&c->catalog, i)
                          ? "its host's daemon is away, and it answers"
                          : "its host does not answer, so it does not count");
-    lines_add(l, "its host says: " BYTES_FMT, BYTES_ARG(says->reason));
+    if (!is_unconfirmed(&c->catalog, i))
+        lines_add(l, "its host says: " BYTES_FMT, BYTES_ARG(says->reason));
+    else if (s && s->known)
+        lines_add(l,
+                  "it does not count as healthy: `kith why " BYTES_FMT "` shows what happens next",
+                  BYTES_ARG(s->row.name));
     for (uint32_t k = 0; k < says->waits_n; k++)
         lines_add(l, "it waits for " BYTES_FMT, BYTES_ARG(says->waits[k]));
     if (says->restarts)
@@ -361,9 +392,8 @@ static void why_service(struct lines *l, const struct place *place, struct conte
         why_placement(l, c, p);
         why_objected(l, &c->catalog, s, p, &tally);
         if (i)
-            lines_add(l, "  %s is %s: " BYTES_FMT, ulid_text(instance_id(i)).s,
-                      instance_state_name((enum instance_state)i->state),
-                      BYTES_ARG(instance_says(i, &l->mem)->reason));
+            lines_add(l, "  %s is %s: %s", ulid_text(instance_id(i)).s, state_text(&c->catalog, i),
+                      reason_text(l, &c->catalog, i));
     }
     if (withdrawn > 1)
         lines_add(l, "%u slots more are withdrawn", withdrawn - 1);
