@@ -153,6 +153,22 @@ def sync_copies_local_changes(cluster):
     p.kith("down", "--volumes")
 
 
+def down_reports_the_volumes(cluster):
+    """`kith down` names each volume that it keeps or deletes, also one that no service has mounted."""
+    p = Project(cluster, "store", "services: {db: {<<: *base, volumes: [rows:/rows]}}\nvolumes: {rows: }")
+    p.kith("deploy")
+    status, output, errors = piped(p, "down")
+    has(output.decode() + errors, "keeping the volume store_rows on h", "removed the services of store", "`kith down store --volumes`")
+    expect("the status, and a count of nothing in " + errors, (status, "0 of 0" in errors), (0, False))
+    _, output, errors = piped(p, "down", "--volumes")
+    has(output.decode() + errors, "deleting the volume store_rows on h", "removed the stack store")
+    p.write("services: {db: *base}")
+    p.kith("deploy")
+    p.kith("volume", "create", "store_spare", "--stack", "store")
+    has(piped(p, "down", "--volumes")[2], "deleting the volume store_spare")
+    has(p.kith("ps", status=1), "there is no stack")
+
+
 def an_import_can_make_a_stack(cluster):
     """The service file of `import compose --stack` takes over a deployed stack with its settings and data."""
     p = Project(cluster, "kept", """services:
@@ -222,6 +238,7 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, unknown_names_fail, run_passes_its_streams, logs_have_timestamps, sync_copies_local_changes,
+                         down_reports_the_volumes,
                          an_import_can_make_a_stack, a_deploy_fails_when_no_host_takes_a_service,
                          a_service_is_down_with_the_host_of_its_volume))
 

@@ -110,6 +110,29 @@ static int remove_volumes(struct kith *k, struct bytes stack)
     return status;
 }
 
+/* Names each volume that is kept or deleted. */
+static int settle_volumes(struct kith *k, const struct stack_info *stack)
+{
+    bool removes = args_has(&k->args, FLAG_VOLUMES);
+    int status;
+    const struct volume_list *list =
+        ask(k, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = stack->name}, WIRE_VOLUME_LIST,
+            &status);
+
+    if (!list)
+        return status;
+    if (removes && (stack->volumes_n || list->volumes_n))
+        status = remove_volumes(k, stack->name);
+    for (uint32_t i = 0; status == KITH_DONE && i < list->volumes_n; i++) {
+        const struct volume_info *v = &list->volumes[i];
+
+        if (v->state != VOLUME_STATE_REMOVING)
+            kith_tell("%s the volume " BYTES_FMT " on " BYTES_FMT, removes ? "deleting" : "keeping",
+                      BYTES_ARG(v->name), BYTES_ARG(v->host));
+    }
+    return status;
+}
+
 /* Data are removed only after everything that writes to them has stopped. */
 static int take_down(struct kith *k, const struct stack_info *stack, struct arena *mem)
 {
@@ -123,8 +146,8 @@ static int take_down(struct kith *k, const struct stack_info *stack, struct aren
     if (stack->services_n && ask(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, &status))
         status =
             wait_for_services(k, &wait, ask_now() + ask_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
-    if (status == KITH_DONE && args_has(&k->args, FLAG_VOLUMES) && stack->volumes_n)
-        status = remove_volumes(k, stack->name);
+    if (status == KITH_DONE)
+        status = settle_volumes(k, stack);
     return status ? status : remove_stack(k, stack->name, args_has(&k->args, FLAG_VOLUMES));
 }
 

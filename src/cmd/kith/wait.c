@@ -38,7 +38,9 @@ static int look(struct kith *k, const struct wait *w, struct bytes name, struct 
             return kith_failed(BYTES_FMT " went back to the version before: the new one did not "
                                          "get well, " BYTES_FMT,
                                BYTES_ARG(name), BYTES_ARG(r->back));
-        if (!r->settled || w->removed)
+        if (w->removed)
+            buf_printf(line, "%s" BYTES_FMT " is being removed", comma, BYTES_ARG(name));
+        else if (!r->settled)
             buf_printf(line, "%s" BYTES_FMT " %u of %u%s" BYTES_FMT "%s", comma, BYTES_ARG(name),
                        r->changed, r->wanted, r->waits.len ? " (" : "", BYTES_ARG(r->waits),
                        r->waits.len ? ")" : "");

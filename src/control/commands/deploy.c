@@ -548,8 +548,13 @@ static void take_down(struct draft *r, const struct stack_row *stack, bool volum
         r->altered.lasting = "it removed data";
     if (!members.count) {
         release(r, STACK_NETWORK, stack->name);
-        draft_say(r, keeps ? "keeps the volumes of" : "removes the stack", stack->name);
+        draft_say(r, keeps ? "removed the services of" : "removed the stack", stack->name);
     }
+    if (!members.count && keeps)
+        buf_printf(&r->text,
+                   "; its data are kept for the next deploy, and `kith down " BYTES_FMT
+                   " --volumes` deletes them",
+                   BYTES_ARG(stack->name));
     if (!members.count && !keeps) {
         release(r, STACK_VOLUME, stack->name);
         bundles_delete_keys(r->turn, stack->name);
