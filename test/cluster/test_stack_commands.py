@@ -169,6 +169,18 @@ def down_reports_the_volumes(cluster):
     has(p.kith("ps", status=1), "there is no stack")
 
 
+def commands_that_wait_accept_the_flag(cluster):
+    """`kith deploy`, `kith volume move` and `kith down` take --wait, and return when their work is done."""
+    p = Project(cluster, "patient", "services: {db: {<<: *base, volumes: [rows:/rows]}}\nvolumes: {rows: }")
+    p.kith("deploy", "--detach", "--wait")
+    expect("the state", p.states(), {"db": "running"})
+    target = {"h1": "h2", "h2": "h1"}[p.running("db")[0]["node_name"]]
+    has(p.kith("volume", "move", "patient_rows", target, "--wait", "converged", status=2), "use --wait alone")
+    p.kith("volume", "move", "patient_rows", target, "--wait")
+    expect("state and host", (p.states(), [i["node_name"] for i in p.running("db")]), ({"db": "running"}, [target]))
+    p.kith("down", "--volumes", "--wait")
+
+
 def an_import_can_make_a_stack(cluster):
     """The service file of `import compose --stack` takes over a deployed stack with its settings and data."""
     p = Project(cluster, "kept", """services:
@@ -238,7 +250,7 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, unknown_names_fail, run_passes_its_streams, logs_have_timestamps, sync_copies_local_changes,
-                         down_reports_the_volumes,
+                         down_reports_the_volumes, commands_that_wait_accept_the_flag,
                          an_import_can_make_a_stack, a_deploy_fails_when_no_host_takes_a_service,
                          a_service_is_down_with_the_host_of_its_volume))
 

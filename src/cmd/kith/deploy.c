@@ -111,7 +111,7 @@ static int commit(struct kith *k, const struct deploying *d)
     if (status || !ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_tell("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
-    if (args_has(&k->args, FLAG_DETACH))
+    if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
     return deploy_wait(k, d->request.deployment.stack, request.specs, request.specs_n);
 }

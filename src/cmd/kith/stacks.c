@@ -155,8 +155,8 @@ int kith_down(struct kith *k)
 {
     struct arena mem = {0}; /* waiting resets k->mem */
     struct stack_info copy;
-    int status;
-    const struct stack_info *stack = stacks_require(k, kith_word(k, 0), &status);
+    int status = wait_refuse_converged(k);
+    const struct stack_info *stack = status ? NULL : stacks_require(k, kith_word(k, 0), &status);
 
     if (!stack)
         return status;

@@ -6,18 +6,20 @@
 static const struct verb verbs[] = {
     {"deploy", "", 0, 0,
      COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(ADOPT) | F(REMOVE_ORPHANS) | F(PULL) |
-         F(DETACH) | F(IMPORT_VOLUMES) | F(EMPTY) | F(SYNC) | F(ACK),
+         F(DETACH) | F(IMPORT_VOLUMES) | F(EMPTY) | F(SYNC) | F(ACK) | F(WAIT),
      "run a Compose project on the cluster, as a stack",
      "Prints the plan, applies all of it or nothing, and waits until every service is healthy. If one fails, it prints the\n"
-     "reason and the last log lines, and exits with 1. The default of --timeout is 10m. It needs skopeo to resolve images.\n",
+     "reason and the last log lines, and exits with 1. The default of --timeout is 10m. It needs skopeo to resolve images.\n"
+     "As in Docker Compose, --wait overrides --detach.\n",
      kith_deploy},
     {"stacks", "", 0, 0, 0, "list the stacks", NULL, kith_stacks},
     {"ps", "[STACK]", 0, 1, COMPOSE_FLAGS,
      "list a stack's services with image, state, hosts and ports",
      "The default is the stack of the Compose project in the working directory.\n", kith_ps},
-    {"down", "[STACK]", 0, 1, COMPOSE_FLAGS | F(VOLUMES), "stop and remove a stack's services",
+    {"down", "[STACK]", 0, 1, COMPOSE_FLAGS | F(VOLUMES) | F(WAIT),
+     "stop and remove a stack's services",
      "Its volumes stay for the next deploy, unless --volumes is given. The default is the stack of the Compose project in\n"
-     "the working directory.\n",
+     "the working directory. It always waits until the services are gone.\n",
      kith_down},
     {"compose config", "", 0, 0, COMPOSE_FLAGS, "print a Compose project with everything resolved",
      "Merges the files, substitutes variables and expands short syntax, like `docker compose config`. The output contains\n"

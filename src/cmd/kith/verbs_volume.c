@@ -17,12 +17,13 @@ static const struct verb verbs[] = {
      "local Docker, by default the one called NAME; reading that needs root. Owners, modes and times are kept. Stop\n"
      "whatever writes to the files first. An existing volume is never overwritten.\n",
      kith_volume_import},
-    {"volume move", "NAME [HOST]", 1, 2, F(EMPTY),
+    {"volume move", "NAME [HOST]", 1, 2, F(EMPTY) | F(WAIT),
      "move a volume and everything that mounts it to another host",
      "The files are copied while the services run. Then the services stop, the last changes are copied, and they start on\n"
      "the new host. If they do not become healthy there, everything moves back. The command waits for the result, and the\n"
      "move goes on without it. Naming the present host cancels a move.\n"
-     "If the volume's host is down permanently, --empty lets the services start with empty volumes.\n",
+     "If the volume's host is down permanently, --empty lets the services start with empty volumes. With --wait, the\n"
+     "command then also waits until they are healthy.\n",
      kith_volume_move},
     {"cp", "SERVICE:PATH LOCAL | LOCAL SERVICE:PATH", 2, 2, F(STACK),
      "copy a file or directory out of or into a running instance",

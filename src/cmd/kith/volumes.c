@@ -5,6 +5,7 @@
 #include "cmd/kith/program.h"
 #include "cmd/kith/stacks.h"
 #include "cmd/kith/upload.h"
+#include "cmd/kith/wait.h"
 
 #include <limits.h>
 #include <string.h>
@@ -223,6 +224,24 @@ int kith_volume_import(struct kith *k)
     return status == KITH_DONE ? show(k, request.name) : status;
 }
 
+/* A volume that --empty has replaced is ready before its services are. */
+static int await_services(struct kith *k, struct bytes name)
+{
+    int status = KITH_DONE;
+    const struct volume_info *v = look(k, name, &status);
+
+    if (!v)
+        return status;
+    struct arena kept = k->mem; /* waiting resets k->mem */
+
+    k->mem = (struct arena){0};
+    status = wait_for_services(k, &(struct wait){.names = v->services, .names_n = v->services_n},
+                               ask_now() + ask_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS);
+    arena_deinit(&k->mem);
+    k->mem = kept;
+    return status;
+}
+
 int kith_volume_move(struct kith *k)
 {
     struct change_volume request = {.action = args_has(&k->args, FLAG_EMPTY) ? VOLUME_ACTION_REPLACE
@@ -230,7 +249,10 @@ int kith_volume_move(struct kith *k)
                                     .name = bytes_str(kith_word(k, 0)),
                                     .host = optional(kith_word(k, 1))};
     struct buf note = {0};
-    int status = check_name(k, kith_word(k, 0));
+    int status = wait_refuse_converged(k);
+
+    if (status == KITH_DONE)
+        status = check_name(k, kith_word(k, 0));
     const struct volume_info *before = status == KITH_DONE ? look(k, request.name, &status) : NULL;
     bool stays = before && request.action == VOLUME_ACTION_MOVE &&
                  before->state != VOLUME_STATE_STARTING && bytes_equal(before->host, request.host);
@@ -242,6 +264,8 @@ int kith_volume_move(struct kith *k)
     if (note.len)
         status = kith_failed(BYTES_FMT ": %s", BYTES_ARG(request.name), buf_cstr(&note));
     buf_deinit(&note);
+    if (status == KITH_DONE && args_has(&k->args, FLAG_WAIT))
+        status = await_services(k, request.name);
     return status == KITH_DONE ? show(k, request.name) : status;
 }
 

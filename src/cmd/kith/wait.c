@@ -117,6 +117,15 @@ int wait_for_services(struct kith *k, const struct wait *w, kith_time deadline_u
     return status;
 }
 
+int wait_refuse_converged(const struct kith *k)
+{
+    const char *wait = k->args.text[FLAG_WAIT];
+
+    return wait && strcmp(wait, "converged") == 0
+               ? kith_usage(k, "`--wait converged` is not supported here: use --wait alone")
+               : KITH_DONE;
+}
+
 /* Where it stands by the newest step of its history; PROPOSED when nobody can say. */
 static enum command_state command_stands(struct kith *k, const struct ulid *id, struct buf *why)
 {

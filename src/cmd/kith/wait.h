@@ -21,7 +21,10 @@ struct wait {
 /* KITH_DONE, or KITH_FAILED, which has been said. */
 int wait_for_services(struct kith *k, const struct wait *w, kith_time deadline_us);
 
-/* The same for one command, whatever it changes: until the peer that took it says that it is in effect. */
+/* For a subcommand that cannot wait until all members know its change: a usage error for `--wait converged`. */
+int wait_refuse_converged(const struct kith *k);
+
+/* Waits for one command, whatever it changes: until the peer that took it says that it is in effect. */
 int wait_for_command(struct kith *k, const struct ulid *id, kith_time deadline_us);
 /* Prints what still runs on a host, given by name or id. */
 void wait_name_instances(struct kith *k, struct bytes host);
