@@ -141,7 +141,7 @@ static void mount_local(struct translation *t, struct mount_spec *mount, const s
     if (exists)
         pack_from(t, mount, directory->text);
     translation_note(t, "%s is the volume %s, %s", directory->text, name,
-                     exists ? "filled from the directory once; later local changes need --sync"
+                     exists ? "filled from the directory once, and again by each --sync"
                             : "which starts empty because the path does not exist");
 }
 

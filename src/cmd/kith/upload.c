@@ -353,7 +353,7 @@ static void keep_seed(struct kith *k, struct upload *u)
             return;
         u->syncs = arena_bytes(&u->mem, u->seeds->volume);
         kith_tell("note: --sync copies %s into the volume " BYTES_FMT
-                  ", and replaces files with the same paths",
+                  ", and replaces files with the same paths; that restarts no service",
                   u->path, BYTES_ARG(u->syncs));
         return;
     }

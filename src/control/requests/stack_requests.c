@@ -316,6 +316,8 @@ void stack_requests_list(const struct place *place, const struct context *c, str
 
 /* ---- the plan ---- */
 
+#define PLAN_VOLUME_NAME_MAX 128 /* leaves room for other words in an item of plan_step.changes */
+
 struct changes {
     struct bytes items[PLAN_STEP_CHANGES_MAX_ITEMS];
     uint32_t count;
@@ -364,6 +366,31 @@ static void compare_variables(struct changes *all, const struct bundle *is,
     }
 }
 
+/* Another seed changes the files in a volume, and not how it is mounted. It is noted here, and taken out of `next`. */
+static void compare_seeds(struct changes *all, const struct container_spec *is,
+                          struct container_spec *next, struct arena *mem)
+{
+    if (!next->mounts_n || next->mounts_n != is->mounts_n)
+        return;
+    struct mount_spec *mounts = arena_array(mem, next->mounts_n, sizeof(*mounts));
+    struct bytes noted = {0};
+
+    for (uint32_t k = 0; k < next->mounts_n; k++) {
+        struct mount_spec *m = &mounts[k];
+
+        *m = next->mounts[k];
+        if (!m->seed.len || !bytes_equal(m->volume, is->mounts[k].volume) ||
+            bytes_equal(m->seed, is->mounts[k].seed))
+            continue;
+        m->seed = is->mounts[k].seed;
+        if (!bytes_equal(noted, m->volume))
+            note(all, arena_printf(mem, "files in " BYTES_FMT,
+                                   BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+        noted = m->volume;
+    }
+    next->mounts = mounts;
+}
+
 static struct plan_step plan_service(const struct context *c, const struct turn *t,
                                      const struct service_spec *spec, const struct bundle *bundle,
                                      struct arena *mem)
@@ -378,6 +405,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     const struct service_spec *is = service_spec(&c->catalog, s);
     struct service_spec next = resize_kept(is, spec);
 
+    compare_seeds(all, &is->container, &next.container, mem);
     compare_fields(all, &service_spec_struct, is, &next);
     if (is->count == next.count && s->counted && s->count.count != next.count && !next.scale.max)
         note(all, "count");
