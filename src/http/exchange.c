@@ -184,8 +184,11 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
     r = route_find(&x->match, tables, x->method, &x->target);
     if (r == ROUTE_METHOD)
         refuse_method(x);
-    else if (r != 0)
+    else if (r != 0 && x->consul)
         answer_error(x, 404, "not_found", "there is nothing at this path");
+    else if (r != 0)
+        answer_error(x, 404, "not_found", "there is no route /" BYTES_FMT,
+                     BYTES_ARG(x->target.path));
     else if (rights_admit(x) == 0)
         handle(x);
     finish(x);

@@ -50,7 +50,7 @@ def a_stack_is_deployed(cluster):
     status, answer = deploy(cluster, dry_run=True, profiles=["more"])
     expect("a dry run: %s" % answer, (status, steps(answer)), (200, {"web": "create", "extra": "create"}))
     has(" ".join(answer["notes"]), "HOST_ONLY", "cannot fail over")
-    expect("the stack after it", send(cluster, "GET", "/stacks/shop")[0], 404)
+    expect("the stack after it", send(cluster, "GET", "/stacks/shop"), (404, "there is no stack shop: GET /api/v1/stacks lists them"))
     status, answer = deploy(cluster)
     expect("a deploy", (status, steps(answer), "command" in answer), (202, {"web": "create"}, True))
     expect("what the container has", inside(), ["one,,", "one"])

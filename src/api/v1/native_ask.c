@@ -195,6 +195,21 @@ void native_list(struct exchange *x, enum wire_kind kind, struct bytes payload)
         native_answer_list(x, items, &key);
 }
 
+static void answer_absent(struct exchange *x, enum wire_kind kind)
+{
+    const char *noun = kind == WIRE_STACK_LIST    ? "stack"
+                       : kind == WIRE_VOLUME_LIST ? "volume"
+                                                  : NULL;
+
+    if (noun && x->match.args_n)
+        answer_error(x, 404, "not_found",
+                     "there is no %s " BYTES_FMT ": GET /api/v1/%ss lists them", noun,
+                     BYTES_ARG(x->match.args[0]), noun);
+    else
+        answer_error(x, 404, "not_found", "/" BYTES_FMT " does not exist",
+                     BYTES_ARG(x->target.path));
+}
+
 static void first(struct exchange *x, enum wire_kind kind, struct bytes payload, unsigned status)
 {
     json_t *items = native_items(x, kind, payload);
@@ -204,7 +219,7 @@ static void first(struct exchange *x, enum wire_kind kind, struct bytes payload,
     if (json_array_size(items))
         native_answer(x, status, json_incref(json_array_get(items, 0)));
     else
-        answer_error(x, 404, "not_found", "there is no such thing");
+        answer_absent(x, kind);
     json_decref(items);
 }
 

@@ -28,6 +28,7 @@ static void errors_have_one_shape_and_consuls_theirs(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/api/v1/nothing"), 404);
+    assert_string_equal(stand_text(&s, "error/text"), "there is no route /api/v1/nothing");
     assert_string_equal(stand_text(&s, "error/code"), "not_found");
     assert_int_equal(stand_get(&s, "/v1/nothing"), 404);
     assert_null(s.json);
