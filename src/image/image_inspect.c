@@ -107,6 +107,16 @@ static struct bytes take_output(int fd, struct arena *mem)
     return bytes_of(data, got > 0 ? (size_t)got : 0);
 }
 
+/* skopeo reports MANIFEST_UNKNOWN of the distribution specification as an error in parsing the name. */
+static const char *failure_of(char *said)
+{
+    const char *message = logfmt_message(said);
+
+    return strstr(message, "manifest unknown")
+               ? "the registry does not have this tag or digest (manifest unknown); check the spelling, or push the image"
+               : message;
+}
+
 /* Returns what skopeo printed, and in *ret_json its parse, which is NULL after a failure. */
 static struct bytes finish(struct inspection *x, json_t **ret_json, struct arena *mem)
 {
@@ -119,7 +129,7 @@ static struct bytes finish(struct inspection *x, json_t **ret_json, struct arena
 
     *ret_json = status ? NULL : json_loadb((const char *)out.data, out.len, 0, NULL);
     if (!*ret_json && !x->failure)
-        x->failure = status ? logfmt_message(said) : "its manifest or configuration is not JSON";
+        x->failure = status ? failure_of(said) : "its manifest or configuration is not JSON";
     return out;
 }
 

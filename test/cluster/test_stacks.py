@@ -252,7 +252,7 @@ def a_tag_keeps_its_digest(cluster):
     expect("a service file is pinned too", json.loads(p.kith("ps", "-o", "json"))[1]["digest"] not in ("", digest), True)
     has(p.kith("apply", "side.yaml"), "unchanged")
     p.set(TAG="absent")
-    has(p.kith("deploy", status=1), "cannot read the image", "nothing was deployed")
+    has(p.kith("deploy", status=1), "cannot read the image", "app:absent: the registry does not have this tag", "nothing was deployed")
     p.set(TAG="1@" + digest)
     registry.stop()
     p.kith("deploy")
