@@ -56,6 +56,11 @@ def unknown_names_fail(cluster):
     expect("the volumes of a stack without any", json.loads(p.kith("volumes", "names", "-o", "json")), [])
     for words in (("absent",), ("app", "absent"), ("-p", "names", "absent")):
         has(p.kith("logs", *words, status=1), "absent")
+    has(p.kith("down", "nmaes", status=1), "there is no stack nmaes", "did you mean names?")
+    has(p.kith("down", "app", status=1), "app is a service of the stack names")
+    for words in (("scale", "apq", "3"), ("logs", "apq"), ("rename", "app", "other"),
+                  ("exec", "app/0", "--", "true"), ("cp", "app:/x", ".")):
+        has(cluster.peers[0].kith(*words, check=False).stderr, "did you mean names-app, the service app of the stack names?")
     p.kith("volume", "create", "app")
     p.kith("volume", "create", "later_rows", "--stack", "later")
     expect("names and owners", [(v["name"], v.get("stack") or "") for v in cluster.peers[0].ask("volumes")],

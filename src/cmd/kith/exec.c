@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/suggest.h"
 #include "wire/frame.h"
 
 #include <errno.h>
@@ -131,6 +132,8 @@ static const struct exec_said *ask_on(struct conversation *c, int *ret_status)
 
     *ret_status = failed ? kith_failed(BYTES_FMT, BYTES_ARG(failed->text))
                          : kith_failed("the peer does not answer");
+    if (failed && failed->code == FAIL_CODE_NOT_FOUND && c->question.argv_n)
+        suggest_service(c->k, arena_str(&c->k->mem, c->question.instance));
     return NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/compose.h"
 #include "cmd/kith/object.h"
+#include "cmd/kith/suggest.h"
 #include "cmd/kith/terminal.h"
 #include "cmd/kith/wait.h"
 #include "compose/origin.h"
@@ -50,9 +51,12 @@ const struct stack_info *stacks_require(struct kith *k, const char *name, int *r
         ask(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(choice.name)}, WIRE_STACK_LIST,
             ret_status);
 
-    if (all && !all->stacks_n)
+    if (all && !all->stacks_n) {
         *ret_status = kith_failed("there is no stack %s: `kith stacks` lists them", choice.name);
-    else if (all && !stacks_is_chosen(choice, all->stacks))
+        suggest_stack(k, choice.name);
+        return NULL;
+    }
+    if (all && !stacks_is_chosen(choice, all->stacks))
         *ret_status = kith_failed("the stack %s was deployed from " BYTES_FMT
                                   ", not from here: if it is meant, add -p %s",
                                   choice.name, BYTES_ARG(all->stacks->origin), choice.name);

@@ -63,6 +63,80 @@ static void suggest_volume(struct kith *k, const char *word)
     (void)compare(word, names, all->volumes_n);
 }
 
+static const struct stack_list *all_stacks(struct kith *k)
+{
+    static const struct stack_list none;
+    struct ask a = ask_once(k, WIRE_GET_STACKS, &(struct get_stacks){0}, TIMEOUT_MS);
+
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.answer : &none;
+}
+
+/* Offers the full name of each stack's service whose short name is the word, or else is near it. True: there is one. */
+static bool compare_short_names(struct kith *k, const char *word, bool exact_is_reported)
+{
+    const struct stack_list *all = all_stacks(k);
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < all->stacks_n; i++)
+        count += all->stacks[i].services_n;
+    const char **names = arena_array(&k->mem, count, sizeof(*names)), **next = names;
+
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        for (uint32_t n = 0; n < all->stacks[i].services_n; n++)
+            *next++ = arena_str(&k->mem, all->stacks[i].services[n].name);
+    }
+    const char *near = nearest(bytes_str(word), names, count);
+
+    if (!near || (exact_is_reported && strcmp(near, word) == 0))
+        return near != NULL;
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        for (uint32_t n = 0; n < all->stacks[i].services_n; n++) {
+            const struct stack_service *s = &all->stacks[i].services[n];
+
+            if (bytes_equal_str(s->name, near))
+                kith_tell("did you mean " BYTES_FMT ", the service %s of the stack " BYTES_FMT "?",
+                          BYTES_ARG(s->service), near, BYTES_ARG(all->stacks[i].name));
+        }
+    }
+    return true;
+}
+
+static bool is_among(const char *word, const char **names, size_t n)
+{
+    while (n && strcmp(names[n - 1], word) != 0)
+        n--;
+    return n > 0;
+}
+
+void suggest_service(struct kith *k, const char *instance)
+{
+    const char *word = arena_str(&k->mem, bytes_of(instance, strcspn(instance, "/")));
+    size_t services_n;
+    const char **services = service_names(k, &services_n);
+
+    if (!compare(word, services, services_n))
+        (void)compare_short_names(k, word, /* exact_is_reported= */ false);
+}
+
+void suggest_stack(struct kith *k, const char *word)
+{
+    const struct stack_list *all = all_stacks(k);
+    const char **names = arena_array(&k->mem, all->stacks_n, sizeof(*names));
+
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        names[i] = arena_str(&k->mem, all->stacks[i].name);
+        for (uint32_t n = 0; n < all->stacks[i].services_n; n++) {
+            const struct stack_service *s = &all->stacks[i].services[n];
+
+            if (bytes_equal_str(s->name, word) || bytes_equal_str(s->service, word)) {
+                kith_tell("%s is a service of the stack %s", word, names[i]);
+                return;
+            }
+        }
+    }
+    (void)compare(word, names, all->stacks_n);
+}
+
 void suggest_names(struct kith *k)
 {
     if (bytes_starts(bytes_str(k->verb->name), bytes_str("volume "))) {
@@ -72,12 +146,16 @@ void suggest_names(struct kith *k)
     size_t services_n, members_n;
     const char **services = service_names(k, &services_n);
     const char **members = member_names(k, &members_n);
+    /* Then short_names_retry() has dealt with a short name that is spelled correctly. */
+    bool retried = (k->verb->flags & FLAG_BIT(FLAG_STACK)) && !k->has_changed;
 
     for (int i = 0; kith_word(k, i); i++) {
         const char *word = kith_word(k, i);
         bool is_count = word[strspn(word, "0123456789")] == '\0';
 
-        if (!is_count && !compare(word, services, services_n))
+        if (is_count || compare(word, services, services_n) || is_among(word, members, members_n))
+            continue;
+        if (!services_n || !compare_short_names(k, word, retried))
             (void)compare(word, members, members_n);
     }
 }
