@@ -187,6 +187,20 @@ def commands_that_wait_accept_the_flag(cluster):
     p.kith("down", "--volumes", "--wait")
 
 
+def a_failed_copy_names_its_cause(cluster):
+    """`kith cp` asks for sh and tar only when one of them is missing."""
+    p = Project(cluster, "copies", "services: {app: {<<: *base, deploy: {replicas: 2}}}")
+    p.kith("deploy")
+    for words, cause in ((("app/0:/absent", "."), "No such file"), (("compose.yaml", "app:/"), "has 2 instances")):
+        said = p.kith("cp", *words, status=1)
+        has(said, cause, "the copy has failed")
+        expect("a wrong cause in " + said, "needs sh and tar" in said, False)
+    p.inside("app/0", "busybox rm /bin/sh")
+    has(p.kith("cp", "app/0:/bin", "out", status=1), "copies-app/0 needs sh and tar")
+    expect("what the failures left", sorted(os.listdir(p.path)), [".env", "compose.yaml"])
+    p.kith("down")
+
+
 def an_import_can_make_a_stack(cluster):
     """The service file of `import compose --stack` takes over a deployed stack with its settings and data."""
     p = Project(cluster, "kept", """services:
@@ -256,7 +270,7 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, unknown_names_fail, run_passes_its_streams, logs_have_timestamps, sync_copies_local_changes,
-                         down_reports_the_volumes, commands_that_wait_accept_the_flag,
+                         down_reports_the_volumes, commands_that_wait_accept_the_flag, a_failed_copy_names_its_cause,
                          an_import_can_make_a_stack, a_deploy_fails_when_no_host_takes_a_service,
                          a_service_is_down_with_the_host_of_its_volume))
 

@@ -399,6 +399,20 @@ static void requests_for_gpus_become_cdi_names(void **state)
     }
 }
 
+static void start_first_with_several_replicas_gets_a_note(void **state)
+{
+    (void)state;
+    const struct tree *note;
+
+    plain("services: {a: {image: a, deploy: {replicas: 2, update_config: {order: start-first}}}}");
+    assert_note("`order: start-first` applies to one replica");
+    assert_int_equal(
+        plain("services: {a: {image: a, deploy: {update_config: {order: start-first}}}}")->order,
+        UPDATE_ORDER_START_FIRST);
+    TREE_EACH (note, result.notes)
+        assert_null(strstr(note->key, "start-first"));
+}
+
 static void long_names_stay_apart(void **state)
 {
     (void)state;
@@ -422,6 +436,7 @@ int main(void)
         cmocka_unit_test(every_scalar_key_changes_the_service_or_is_reported),
         cmocka_unit_test(no_value_under_any_key_crashes),
         cmocka_unit_test(requests_for_gpus_become_cdi_names),
+        cmocka_unit_test(start_first_with_several_replicas_gets_a_note),
         cmocka_unit_test(long_names_stay_apart),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
