@@ -47,6 +47,21 @@ def a_deploy_fails_when_no_host_takes_a_service(cluster):
     p.kith("down", "--volumes")
 
 
+def a_raised_reservation_is_reported(cluster):
+    """A replica keeps running when its new reservation exceeds its host, and the plan and `kith why` say so."""
+    p = Project(cluster, "grown", "services: {app: {<<: *base, mem_reservation: '${MEMORY}'}}", MEMORY="8m")
+    p.kith("deploy")
+    pid = p.running("app")[0]["pid"]
+    expect("a warning while it fits", "warning" in p.kith("why", "app"), False)
+    p.set(MEMORY="900g")
+    has(piped(p, "deploy")[2], "even if the new reservation does not fit")
+    expect("the process", [i["pid"] for i in p.running("app")], [pid])
+    has(p.kith("why", "app"), "921600 MiB are reserved there")
+    p.kith("stop", "app", "--wait")
+    has(p.kith("deploy", status=1), "app cannot start")
+    p.kith("down")
+
+
 def unknown_names_fail(cluster):
     """Every command exits with 1 for a stack or service that does not exist."""
     p = Project(cluster, "names", "services: {app: *base}")
@@ -271,7 +286,7 @@ def main():
         cluster.wait_alive(60)
         return story(*on(cluster, unknown_names_fail, run_passes_its_streams, logs_have_timestamps, sync_copies_local_changes,
                          down_reports_the_volumes, commands_that_wait_accept_the_flag, a_failed_copy_names_its_cause,
-                         an_import_can_make_a_stack, a_deploy_fails_when_no_host_takes_a_service,
+                         an_import_can_make_a_stack, a_deploy_fails_when_no_host_takes_a_service, a_raised_reservation_is_reported,
                          a_service_is_down_with_the_host_of_its_volume))
 
 

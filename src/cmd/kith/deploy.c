@@ -73,6 +73,15 @@ static int prepare(struct kith *k, struct deploying *d)
     return compose_report(&d->c, NOT_DEPLOYED);
 }
 
+static bool changes_reservations(const struct plan_step *step)
+{
+    for (uint32_t i = 0; i < step->changes_n; i++) {
+        if (bytes_equal_str(step->changes[i], "resources"))
+            return true;
+    }
+    return false;
+}
+
 /* With -o json, a real deploy prints only its result. */
 static int show_plan(struct kith *k, const struct deploying *d)
 {
@@ -88,6 +97,11 @@ static int show_plan(struct kith *k, const struct deploying *d)
     TREE_EACH (note, d->services.notes)
         kith_tell("note: %s", note->key);
     for (uint32_t i = 0; i < plan->steps_n; i++) {
+        if (changes_reservations(&plan->steps[i]))
+            kith_tell("note: " BYTES_FMT
+                      ": running replicas may stay on their hosts, even if the new "
+                      "reservation does not fit there; `kith why` warns of overcommitted memory",
+                      BYTES_ARG(plan->steps[i].service));
         if (plan->steps[i].action == PLAN_ACTION_ORPHAN)
             kith_tell("warning: " BYTES_FMT
                       " is no longer in the file; --remove-orphans removes it",

@@ -356,6 +356,32 @@ static void why_objected(struct lines *l, const struct catalog *c, const struct 
     buf_deinit(&why);
 }
 
+/* An update keeps an instance on its host without a look at the room there. */
+static void why_overcommitted(struct lines *l, const struct catalog *c, const struct service *s,
+                              struct tally *tally)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    struct placement *p;
+
+    if (!spec || !spec->resources.memory_bytes || !service_active(c, s))
+        return;
+    tally_service(tally, c, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    {
+        const struct tally_host *h = tally_find(tally, &p->row.node);
+
+        if (!h || !h->most.memory_bytes || h->used.memory_bytes <= h->most.memory_bytes)
+            continue;
+        lines_add(
+            l,
+            "warning: " BYTES_FMT " has %llu MiB of memory, and %llu MiB are reserved there; "
+            "an instance that stops may not start again: lower a reservation, or move a service",
+            BYTES_ARG(node_called(c, &h->node)), (unsigned long long)(h->most.memory_bytes >> 20),
+            (unsigned long long)(h->used.memory_bytes >> 20));
+        return;
+    }
+}
+
 static void why_service(struct lines *l, const struct place *place, struct context *c,
                         struct turn *t, const struct service *s)
 {
@@ -380,6 +406,7 @@ static void why_service(struct lines *l, const struct place *place, struct conte
                   BYTES_ARG(node_called(&c->catalog, &coordinator)));
     if (!ulid_is_zero(&s->row.command))
         lines_add(l, "last changed by command %s", ulid_text(&s->row.command).s);
+    why_overcommitted(l, &c->catalog, s, &tally);
     why_needs(l, c, s);
     why_allowed(l, c, s);
     why_image(l, c, t, s);
