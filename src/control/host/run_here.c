@@ -96,9 +96,13 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
     return false;
 }
 
+/* It was withdrawn, or refused after this host had claimed it. */
 static bool is_unstarted(const struct local *i)
 {
-    return i->run_ms && i->state == INSTANCE_STATE_STOPPED && !i->started_ms && !i->done;
+    bool rests =
+        i->state == INSTANCE_STATE_STOPPED || (i->state == INSTANCE_STATE_REFUSED && i->claim_us);
+
+    return i->run_ms && rests && !i->started_ms && !i->done;
 }
 
 static void report_superseded(const struct context *c, struct turn *t, struct local *i)
