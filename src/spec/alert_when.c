@@ -32,6 +32,9 @@ static const struct {
     {"kith/clock_off", FIGURE_UNIT_MS},
     {"kith/certificate_left", FIGURE_UNIT_MS},
     {"kith/mesh_out", FIGURE_UNIT_COUNT},
+    {"kith/network_out", FIGURE_UNIT_COUNT},
+    {"kith/ports_taken", FIGURE_UNIT_COUNT},
+    {"kith/no_majority", FIGURE_UNIT_COUNT},
     {"kith/ingress_certificate_bad", FIGURE_UNIT_COUNT},
     {"kith/audit_unwritten", FIGURE_UNIT_COUNT},
     {"kith/cpu", FIGURE_UNIT_PERCENT},
@@ -76,7 +79,8 @@ static const char *const not_kept[] = {
     "kith/certificate_left",     "kith/mesh_out",         "kith/ingress_certificate_bad",
     "service/*/missing",         "service/*/healthy",     "service/*/wanted",
     "service/*/trial_withdrawn", "member/*/gone",         "realm/*/behind",
-    "kith/audit_unwritten",      "member/*/audit_broken", "service/*/growing"};
+    "kith/audit_unwritten",      "member/*/audit_broken", "service/*/growing",
+    "kith/network_out",          "kith/ports_taken",      "kith/no_majority"};
 
 /* ---- words ---- */
 

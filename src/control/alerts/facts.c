@@ -16,7 +16,7 @@
 
 #define ONE             1000u /* counts are in thousandths */
 #define OF_SERVICE      5u    /* figures of each service */
-#define OF_DAEMON       7u
+#define OF_DAEMON       8u
 #define OF_BUS          1u
 #define UNMENDED_MAX    64u
 #define SERIES_UNSTORED "kith/unstored"
@@ -24,6 +24,7 @@
 #define SERIES_MESH     "kith/mesh_out"
 #define SERIES_NETWORK  "kith/network_out"
 #define SERIES_TAKEN    "kith/ports_taken"
+#define SERIES_MAJORITY "kith/no_majority"
 #define SERIES_AUDIT    "kith/audit_unwritten"
 #define SERIES_INGRESS  "kith/ingress_certificate_bad"
 
@@ -234,6 +235,12 @@ static void tell_realms(struct gathering *g, const struct context *c, const stru
     }
 }
 
+/* One host of each side of a partition reports it. */
+static bool lacks_majority(const struct catalog *c)
+{
+    return c->voters.n && place_coordinates(c, &cluster) && !quorum_lives(quorum_of(c));
+}
+
 static bool speaks_for_bus(const struct context *c)
 {
     const struct ulid *host = bus_series_host(&c->catalog);
@@ -263,6 +270,7 @@ const struct figure *facts_now(const struct facts *f, const struct context *c, c
     tell(&g, SERIES_TAKEN, (uint64_t)ONE * f->ports_taken, FIGURE_UNIT_COUNT);
     tell(&g, SERIES_INGRESS, f->ingress_bad ? ONE : 0, FIGURE_UNIT_COUNT);
     tell(&g, SERIES_AUDIT, c->audit->failing ? ONE : 0, FIGURE_UNIT_COUNT);
+    tell(&g, SERIES_MAJORITY, lacks_majority(&c->catalog) ? ONE : 0, FIGURE_UNIT_COUNT);
     tell_breaks(&g, c, t);
     tell_services(&g, &c->catalog, t->state);
     tell_growth(&g, &c->catalog, t->state);
@@ -310,5 +318,7 @@ bool facts_judges(const struct facts *f, const struct context *c, const struct t
                place_coordinates(&c->catalog, &cluster);
     return is_fresh(f, t) || bytes_equal_str(series, SERIES_UNSTORED) ||
            bytes_equal_str(series, SERIES_CLOCK) || bytes_equal_str(series, SERIES_MESH) ||
-           bytes_equal_str(series, SERIES_INGRESS) || bytes_equal_str(series, SERIES_AUDIT);
+           bytes_equal_str(series, SERIES_INGRESS) || bytes_equal_str(series, SERIES_AUDIT) ||
+           bytes_equal_str(series, SERIES_NETWORK) || bytes_equal_str(series, SERIES_TAKEN) ||
+           bytes_equal_str(series, SERIES_MAJORITY);
 }

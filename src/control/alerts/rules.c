@@ -21,6 +21,15 @@ static const struct alert_rule defaults[] = {
      .advice =
          TEXT("See whether it has power and network, and whether kithd runs there: `kith probe`. "
               "If it will not come back: `kith forget {subject}`.")},
+    {.name = TEXT("no-majority"),
+     .series = TEXT("kith/no_majority"),
+     .when = TEXT("kith/no_majority > 0 for 1m"),
+     .for_ms = 1 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says =
+         TEXT("{subject} sees no majority of the voters: locks, jobs and leases are not granted"),
+     .advice = TEXT("`kith members -o wide` lists the voters. Bring the missing ones back. If they "
+                    "are permanently lost: `kith voters reset`.")},
     {.name = TEXT("service-short"),
      .series = TEXT("service/*/missing"),
      .when = TEXT("service/*/missing > 0 for 2m"),

@@ -144,6 +144,22 @@ static void test_a_lost_host_is_told_of_once_and_so_is_its_return(void **state)
     world_free(w);
 }
 
+static void test_a_lost_majority_is_an_alert(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    put_rules(w, NULL, 0);
+    world_power_off(w, 2);
+    pass(w, 2 * KITH_MIN);
+    assert_int_equal(said(w, "alert no-majority"), 0);
+    world_power_off(w, 1);
+    until(w, said(w, "alert no-majority a@"), 2 * KITH_MIN);
+    world_restart(w, 1);
+    until(w, said(w, "over no-majority a@"), 2 * KITH_MIN);
+    world_free(w);
+}
+
 static void test_who_cannot_reach_them_passes_the_turn(void **state)
 {
     (void)state;
@@ -604,6 +620,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_lost_host_is_told_of_once_and_so_is_its_return),
+        cmocka_unit_test(test_a_lost_majority_is_an_alert),
         cmocka_unit_test(test_who_cannot_reach_them_passes_the_turn),
         cmocka_unit_test(test_nobody_is_told_of_what_is_silent_or_looked_after),
         cmocka_unit_test(test_a_name_that_there_is_not_is_told),
