@@ -460,7 +460,7 @@ void control_sample(struct control *c, struct turn *t)
 
 void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
-    arrivals_moved(&c->arrivals, &c->context, t, e);
+    arrivals_moved(&c->arrivals, &c->locals, &c->context, t, e);
     preflight_answered(&c->locals, &c->context, t, e);
     storage_answered(&c->storage, &c->context, t, e);
     c->context.dirty = true;

@@ -72,8 +72,12 @@ static bool find_slot(struct draft *r, const struct change *request, struct move
     }
     m->slot = slot_ordinal((uint32_t)number);
     m->is = number < wanted ? catalog_placement(m->service, &m->slot) : NULL;
+    if (number >= wanted)
+        return refuse(
+            r, request->service,
+            arena_printf(&r->mem, "there is no such slot: it has %u, numbered from 0", wanted));
     if (!m->is)
-        return refuse(r, request->service, "there is no such slot, or it has no host yet");
+        return refuse(r, request->service, "that slot has no host yet: `kith why` says why");
     m->data = hold_of(&r->control->context.catalog, m->is);
     m->counts = hold_counts(service_spec(&r->control->context.catalog, m->service));
     return true;
@@ -208,6 +212,13 @@ static void move_job(struct draft *r, struct mover *m)
     draft_accept(r);
 }
 
+/* It would stop twice, and end up elsewhere. */
+static bool is_sent_to_drained(const struct context *c, const struct mover *m)
+{
+    return drains_has(&c->drains, &m->to) && !ulid_equal(&m->to, &m->is->row.node) &&
+           !ulid_equal(&m->to, &m->data.node);
+}
+
 void moving_move(struct draft *r, const struct change *request)
 {
     struct mover m = {.service = catalog_find(&r->control->context.catalog, request->service),
@@ -226,7 +237,12 @@ void moving_move(struct draft *r, const struct change *request)
     }
     if ((request->node.len && !find_node(r, request->node, &m.to)) || !find_slot(r, request, &m))
         return;
-    if (request->empty)
+    if (is_sent_to_drained(&r->control->context, &m))
+        (void)refuse(r, request->service,
+                     arena_printf(&r->mem,
+                                  BYTES_FMT " is drained: run `kith undrain " BYTES_FMT "` first",
+                                  BYTES_ARG(request->node), BYTES_ARG(request->node)));
+    else if (request->empty)
         move_empty(r, &m);
     else if (m.service->job)
         move_job(r, &m);

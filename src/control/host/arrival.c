@@ -326,7 +326,7 @@ kith_time arrivals_settle(struct arrivals *all, struct context *c, struct turn *
 
 /* ---- answers ---- */
 
-void arrivals_moved(struct arrivals *all, struct context *c, struct turn *t,
+void arrivals_moved(struct arrivals *all, struct locals *locals, struct context *c, struct turn *t,
                     const struct event_data_moved *e)
 {
     uint32_t k = 0;
@@ -339,6 +339,8 @@ void arrivals_moved(struct arrivals *all, struct context *c, struct turn *t,
 
     a->number = 0;
     a->next_us = t->now_us;
+    if (!ulid_is_zero(&e->aside) && !ulid_equal(&e->aside, &a->data) && spec_of(c, a))
+        folders_keep_aside(locals, c, t, spec_of(c, a), &a->slot, &e->aside);
     if (e->why.len) {
         fail(c, t, a, e->why);
     } else if (a->step == ARRIVAL_PROBE) {

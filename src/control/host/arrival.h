@@ -28,6 +28,7 @@
 #define ARRIVAL_PAUSE_MAX (10 * KITH_MIN)
 
 struct context;
+struct locals;
 
 enum arrival_step { ARRIVAL_PROBE, ARRIVAL_LIVE, ARRIVAL_END, ARRIVAL_LAST, ARRIVAL_GIVE };
 
@@ -54,8 +55,8 @@ struct arrivals { /* a zeroed one is valid and empty */
 
 void arrivals_deinit(struct arrivals *a);
 kith_time arrivals_settle(struct arrivals *arrivals, struct context *c, struct turn *t);
-void arrivals_moved(struct arrivals *arrivals, struct context *c, struct turn *t,
-                    const struct event_data_moved *e);
+void arrivals_moved(struct arrivals *arrivals, struct locals *locals, struct context *c,
+                    struct turn *t, const struct event_data_moved *e);
 /* Message slot_handed. */
 void arrivals_handed(struct arrivals *arrivals, struct context *c, struct turn *t,
                      const struct incoming *in);

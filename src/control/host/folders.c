@@ -127,9 +127,9 @@ static void drop_older(struct context *c, struct turn *t, const struct data_row 
     }
 }
 
-/* The slot goes on with others. */
-static void keep_aside(struct locals *locals, struct context *c, struct turn *t,
-                       const struct local *i, const struct ulid *data)
+void folders_keep_aside(struct locals *locals, struct context *c, struct turn *t,
+                        const struct service_spec *spec, const struct slot *slot,
+                        const struct ulid *data)
 {
     struct arena mem = {0};
     struct data_row row = {0};
@@ -138,8 +138,8 @@ static void keep_aside(struct locals *locals, struct context *c, struct turn *t,
         arena_deinit(&mem);
         return;
     }
-    row = (struct data_row){.service = spec_folder(i->spec),
-                            .slot = slot_text(&i->slot, &mem),
+    row = (struct data_row){.service = spec_folder(spec),
+                            .slot = slot_text(slot, &mem),
                             .aside = true,
                             .ended_ms = t->wall_us / KITH_MS};
     journal_add(t->journal, t->wall_us / KITH_MS, "data-aside", row.service,
@@ -151,7 +151,7 @@ static void keep_aside(struct locals *locals, struct context *c, struct turn *t,
                BYTES_ARG(row.service), BYTES_ARG(row.slot), ulid_text(data).s);
     if (members_feature(c->catalog.members) >= LEVEL) {
         write_row(c, t, data, &row);
-        if (i->spec->data == DATA_KIND_CACHE)
+        if (spec->data == DATA_KIND_CACHE)
             drop_older(c, t, &row);
         if (is_dropped(t, data)) /* before this host knew that it goes on without them */
             folders_drop(locals, c, t, data);
@@ -166,7 +166,7 @@ void folders_started(struct locals *locals, struct context *c, struct turn *t, s
         i->data_us = 0;
     i->data = e->data;
     if (!ulid_is_zero(&e->aside))
-        keep_aside(locals, c, t, i, &e->aside);
+        folders_keep_aside(locals, c, t, i->spec, &i->slot, &e->aside);
 }
 
 /* ---- told ---- */
@@ -216,7 +216,7 @@ void folders_time(struct locals *locals, struct context *c, struct turn *t, stru
     if (is_copied(c, i)) {
         drop_copy(c, t, i);
     } else if (is_outdated(c, i)) {
-        keep_aside(locals, c, t, i, &i->data);
+        folders_keep_aside(locals, c, t, i->spec, &i->slot, &i->data);
         i->data = (struct ulid){0};
         i->data_us = KITH_NEVER;
     } else if (t->now_us >= i->data_us && members_feature(c->catalog.members) >= LEVEL) {

@@ -20,6 +20,11 @@ void folders_want(const struct context *c, const struct local *i, struct effect_
 void folders_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                      const struct event_started *e);
 
+/* Reports that the slot goes on with other data than these. */
+void folders_keep_aside(struct locals *locals, struct context *c, struct turn *t,
+                        const struct service_spec *spec, const struct slot *slot,
+                        const struct ulid *data);
+
 /* Tells others what they do not know yet. `at_us` is lowered to when to come again. */
 void folders_time(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                   kith_time *at_us);

@@ -187,10 +187,15 @@ static struct slot_handed hand_job(const struct locals *locals, struct context *
     return answer;
 }
 
-bool handing_holds(const struct local *i, kith_time now_us, kith_time *ret_until_us)
+bool handing_holds(const struct context *c, const struct local *i, kith_time now_us,
+                   kith_time *ret_until_us)
 {
     if (now_us >= i->handed_until_us)
         return false;
+    const struct placement *p = local_named(c, i);
+
+    if (p && is_to_move(c, p) && !node_lives(&c->catalog, &p->row.to))
+        return false; /* give() refuses a slot that has run since */
     *ret_until_us = i->handed_until_us;
     return true;
 }

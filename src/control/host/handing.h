@@ -34,8 +34,9 @@ bool handing_send_job(struct context *c, struct turn *t, const struct service *s
                       const struct ulid *to, const struct ulid *cause);
 /* It has not come up on this host, and is not going to. */
 bool handing_is_hopeless(const struct local *i);
-/* It is not to start now; *ret_until_us: until then at least. */
-bool handing_holds(const struct local *i, kith_time now_us, kith_time *ret_until_us);
+/* It is not to start now; *ret_until_us: until then at least, or until the host that fetches it is dead. */
+bool handing_holds(const struct context *c, const struct local *i, kith_time now_us,
+                   kith_time *ret_until_us);
 
 /* Message slot_hand. */
 void handing_asked(struct locals *locals, struct context *c, struct turn *t,

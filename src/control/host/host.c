@@ -194,7 +194,7 @@ static void try_start(struct place *place, struct locals *locals, struct context
 
     if (i->known_at_start && c->started_us + HOST_HOLD > from_us)
         from_us = c->started_us + HOST_HOLD;
-    if (handing_holds(i, t->now_us, &from_us) || t->now_us < from_us) {
+    if (handing_holds(c, i, t->now_us, &from_us) || t->now_us < from_us) {
         *at_us = kith_time_min(*at_us, from_us);
         return;
     }

@@ -97,7 +97,7 @@ static void test_it_runs_again_when_nobody_fetches_it(void **state)
     move(w, 0, to);
     world_until(w, world_running(w, "db") == 0, 5 * KITH_SEC);
     world_power_off(w, to);
-    world_until(w, world_running(w, "db") == 1, HANDING_HOLD + 5 * KITH_SEC);
+    world_until(w, world_running(w, "db") == 1, HANDING_HOLD / 3);
     assert_int_equal(world_host_of(w, "db"), host);
     world_restart(w, to);
     world_until(w, is_at(w, to), 60 * KITH_SEC);
@@ -304,6 +304,40 @@ static void test_a_host_that_leaves_places_nothing_on_itself(void **state)
     world_free(w);
 }
 
+static void test_no_move_to_a_drained_host(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_db(DATA_KIND_STATE, &host);
+    unsigned to = (host + 1) % 3;
+
+    ask(w, 0, (struct change){.kind = COMMAND_KIND_DRAIN, .node = bytes_str(w->nodes[to].name)});
+    move(w, 0, to);
+    assert_true(world_refused(w, "is drained: run `kith undrain"));
+    world_run(w, 20 * KITH_SEC);
+    assert_null(strstr(buf_cstr(&w->log), "signal 15 db"));
+    world_free(w);
+}
+
+/* As on a host that was reinstalled and kept its data directory. */
+static void test_data_that_a_move_sets_aside_are_listed(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_db(DATA_KIND_STATE, &host);
+    unsigned to = (host + 1) % 3;
+    struct effect_start earlier = {
+        .instance = {{1}}, .service = bytes_str("db"), .slot = bytes_str("0"), .data_counts = true};
+
+    assert_null(sim_folders_start(w->folders, to, &earlier, &(struct event_started){0}));
+    move(w, 0, to);
+    world_until(w, is_at(w, to), 5 * KITH_SEC);
+    world_run(w, 5 * KITH_SEC);
+    assert_int_equal(world_events(w, to, "data-aside", "keeps aside"), 1);
+    assert_int_equal(left_over(w, to), 1);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -316,6 +350,8 @@ int main(void)
         cmocka_unit_test(test_a_drained_host_is_empty_and_used_again),
         cmocka_unit_test(test_drains_in_a_chain_leave_one_copy),
         cmocka_unit_test(test_a_host_that_leaves_places_nothing_on_itself),
+        cmocka_unit_test(test_no_move_to_a_drained_host),
+        cmocka_unit_test(test_data_that_a_move_sets_aside_are_listed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
