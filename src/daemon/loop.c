@@ -175,10 +175,18 @@ static void transfer(struct loop *l, const struct effect *e)
 
 static void give_writer(struct loop *l, const struct effect *e)
 {
-    if (e->kind == EFFECT_STORE)
+    if (e->kind == EFFECT_STORE) {
         store(l, e);
-    else
-        give(l->parts->writer, &l->writer, e);
+        return;
+    }
+    struct arena mem = {0};
+    struct effect backup = *e;
+
+    if (e->backup.path.data[0] != '/')
+        backup.backup.path = bytes_str(
+            arena_printf(&mem, "%s/" BYTES_FMT, l->parts->data, BYTES_ARG(e->backup.path)));
+    give(l->parts->writer, &l->writer, &backup);
+    arena_deinit(&mem);
 }
 
 static void execute(struct loop *l, const struct effect *e, kith_time now_us)

@@ -356,11 +356,27 @@ static void settle(struct peer *p, struct turn *t)
     effect_log(t->out, LOG_ERROR_, "rows did not settle in %d rounds", SETTLE_ROUNDS_MAX);
 }
 
-/* It was forgotten: nothing of what it holds is told to anybody; once the disk has none of it, the daemon starts
- * once more. */
-static void begin_anew(struct peer *p, struct turn *t, uint64_t stamp)
+/* A forgotten host sends none of its rows any more. Its registry is the last copy if two sides of a partition forgot
+ * each other, so it writes a backup first. Until then it stores nothing: after a crash it receives the verdict again. */
+static void back_up_first(struct peer *p, struct turn *t)
 {
-    p->anew = true;
+    const char *name =
+        arena_printf(&t->out->mem, "forgotten-%lld.backup", (long long)(t->wall_us / KITH_SEC));
+
+    p->anew = p->backing_up = true;
+    effects_add(t->out, &(struct effect){.kind = EFFECT_BACKUP, .backup.path = bytes_str(name)});
+}
+
+/* Once the disk has none of its rows, the daemon starts once more. */
+static void begin_anew(struct peer *p, struct turn *t, struct bytes backup_error)
+{
+    uint64_t stamp;
+
+    if (backup_error.len)
+        effect_log(t->out, LOG_ERROR_, "cannot back up the registry: " BYTES_FMT,
+                   BYTES_ARG(backup_error));
+    (void)gossip_begins_anew(p->gossip, &stamp);
+    p->backing_up = false;
     state_begin_anew(p->state);
     state_put_local(p->state, bytes_str("node/anew"), bytes_of(&stamp, sizeof(stamp)));
     effects_add(t->out, &(struct effect){
@@ -383,7 +399,7 @@ static void push(struct peer *p, struct turn *t)
  * then. */
 static void push_and_store(struct peer *p, struct turn *t)
 {
-    if (!store_watch_takes(&p->disk, t))
+    if (p->backing_up || !store_watch_takes(&p->disk, t))
         return;
     push(p, t);
     state_take_batch(p->state, t->out);
@@ -429,7 +445,7 @@ static bool live(struct peer *p, struct turn *t, const struct event *event, stru
     dispatch(p, t, event, ret);
     settle(p, t);
     if (gossip_begins_anew(p->gossip, &stamp)) {
-        begin_anew(p, t, stamp);
+        back_up_first(p, t);
         return false;
     }
     end_subscriptions(p, t);
@@ -446,6 +462,8 @@ static void wait_for_disk(struct peer *p, struct turn *t, const struct event *ev
         stored(p, t, event->token, ret);
     else if (event->kind == EVENT_STORE_FAILED)
         store_failed(p, t, event->token);
+    else if (event->kind == EVENT_BACKED_UP && p->backing_up && event->backed_up.number == 0)
+        begin_anew(p, t, event->backed_up.why);
 }
 
 int peer_step(struct peer *p, const struct event *event, struct effects *ret)
@@ -478,7 +496,7 @@ int peer_step(struct peer *p, const struct event *event, struct effects *ret)
 
 kith_time peer_deadline(const struct peer *p)
 {
-    if (!p->started)
+    if (!p->started || p->backing_up)
         return KITH_NEVER;
     if (p->anew)
         return store_watch_deadline(&p->disk);

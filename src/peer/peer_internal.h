@@ -35,6 +35,7 @@ struct peer {
     struct store_watch disk;
     kith_time state_at_us; /* when the state or the members want the time */
     bool anew;             /* it begins again, and waits for nothing but the disk */
+    bool backing_up;       /* before that */
 };
 
 /* What every part gets for this event. */

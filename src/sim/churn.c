@@ -17,6 +17,7 @@ enum action {                     /* a of SIM_CHURN */
               ACTION_RETURN,      /* the host starts as soon as its daemon has exited */
               ACTION_PARTITION,   /* b hosts, from this one on, against the rest */
               ACTION_FORGET,      /* the host */
+              ACTION_FORGET_REST, /* all other hosts, at this one */
               ACTION_FORGET_GONE, /* all that were wiped */
 };
 
@@ -248,6 +249,7 @@ bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
             c->forgetting = f->who;
             partition(c, f->who, 1, now_us);
             later(c, ACTION_FORGET, f->who, 0, now_us + 2500 * KITH_MS);
+            later(c, ACTION_FORGET_REST, f->who, 0, now_us + 5 * KITH_SEC);
         }
         return true; /* counted when it is forgotten */
     case FAULT_RECREATE:
@@ -268,6 +270,22 @@ static void forget(struct churn *c, uint32_t host, kith_time now_us)
         c->forgetting = NOBODY;
 }
 
+/* The operator on the small side of a partition takes the other hosts for lost. */
+static void forget_rest(struct churn *c, uint32_t host, kith_time now_us)
+{
+    struct site *at = c->w->sites[host];
+
+    if (!site_works(at) || members_alive(peer_members(site_peer(at))) > 1)
+        return;
+    for (uint32_t i = 0; i < c->w->sites_n; i++) {
+        struct ulid_text node = ulid_text(site_node(c->w->sites[i]));
+        struct forget request = {.id = command_id(c, host, now_us), .node = bytes_str(node.s)};
+
+        if (i != host)
+            churn_clients_command(c->clients, host, WIRE_FORGET, &request, now_us);
+    }
+}
+
 /* What starts something new ends with the faults. */
 static void act_until_healed(struct churn *c, const struct sim_item *item)
 {
@@ -277,6 +295,8 @@ static void act_until_healed(struct churn *c, const struct sim_item *item)
         apply_once(c, item->at_us);
     else if (item->a == ACTION_REMOVE)
         remove_service(c, item->host, item->at_us);
+    else if (item->a == ACTION_FORGET_REST)
+        forget_rest(c, item->host, item->at_us);
     else
         partition(c, item->host, (uint32_t)item->b, item->at_us);
 }

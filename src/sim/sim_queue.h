@@ -8,24 +8,25 @@
 #include "base/time.h"
 
 enum sim_kind {
-    SIM_WAKE,     /* a host's deadline */
-    SIM_DELIVER,  /* a frame arrives: conn, direction */
-    SIM_CONNECT,  /* a connection attempt ends: conn */
-    SIM_STALLED,  /* a connection has carried nothing for too long: conn */
-    SIM_IDLE,     /* a connection may have been unused for long: conn */
-    SIM_LINK,     /* a host hears that its connection opened or closed */
-    SIM_DISK,     /* a store batch is done */
-    SIM_CLAIMED,  /* ports were tried: instance */
-    SIM_STARTED,  /* a process runs: instance */
-    SIM_EXITED,   /* a process ended: instance */
-    SIM_CHECKED,  /* a check ended: instance */
-    SIM_LOG_READ, /* output was read */
-    SIM_MOVED,    /* a data folder was brought, or not */
-    SIM_NOTIFIED, /* a receiver of alerts has answered: a: number */
-    SIM_COUNTED,  /* what the virtual shell counts is told: nothing */
-    SIM_LAPSE,    /* a lease may have run out, as kith-run knows it: instance, a: pid */
-    SIM_BOOT,     /* a host's daemon starts */
-    SIM_RESUME,   /* a paused host goes on */
+    SIM_WAKE,      /* a host's deadline */
+    SIM_DELIVER,   /* a frame arrives: conn, direction */
+    SIM_CONNECT,   /* a connection attempt ends: conn */
+    SIM_STALLED,   /* a connection has carried nothing for too long: conn */
+    SIM_IDLE,      /* a connection may have been unused for long: conn */
+    SIM_LINK,      /* a host hears that its connection opened or closed */
+    SIM_DISK,      /* a store batch is done */
+    SIM_CLAIMED,   /* ports were tried: instance */
+    SIM_STARTED,   /* a process runs: instance */
+    SIM_EXITED,    /* a process ended: instance */
+    SIM_CHECKED,   /* a check ended: instance */
+    SIM_LOG_READ,  /* output was read */
+    SIM_MOVED,     /* a data folder was brought, or not */
+    SIM_NOTIFIED,  /* a receiver of alerts has answered: a: number */
+    SIM_BACKED_UP, /* a backup is written, which nobody reads */
+    SIM_COUNTED,   /* what the virtual shell counts is told: nothing */
+    SIM_LAPSE,     /* a lease may have run out, as kith-run knows it: instance, a: pid */
+    SIM_BOOT,      /* a host's daemon starts */
+    SIM_RESUME,    /* a paused host goes on */
     SIM_PAUSE,  /* a host stands still for a while, again and again: a, b: between, c: generation */
     SIM_BOUNCE, /* a host's daemon is killed, and starts again at b */
     SIM_MARK,   /* from here on it is measured when all agree: a: enum sim_mark */

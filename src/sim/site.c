@@ -243,9 +243,9 @@ static void execute_move(struct site *s, const struct effect_move_data *e, kith_
     moves_begin(s->w->queue, e, from < s->w->sites_n ? from : NET_NOBODY, s->index, s->run, now_us);
 }
 
-static void tell_counted(struct site *s, kith_time now_us)
+static void answer_now(struct site *s, enum sim_kind kind, kith_time now_us)
 {
-    struct sim_item item = {.at_us = now_us, .kind = SIM_COUNTED, .host = s->index, .run = s->run};
+    struct sim_item item = {.at_us = now_us, .kind = kind, .host = s->index, .run = s->run};
     sim_queue_add(s->w->queue, &item);
 }
 
@@ -331,9 +331,9 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
         execute_move(s, &e->move_data, now_us);
         break;
     case EFFECT_READ_ZONE: /* jobs here go by UTC */
-    case EFFECT_BACKUP:    /* nobody asks for one */
+    case EFFECT_BACKUP:
     case EFFECT_COUNT:
-        tell_counted(s, now_us);
+        answer_now(s, e->kind == EFFECT_BACKUP ? SIM_BACKED_UP : SIM_COUNTED, now_us);
         break;
     case EFFECT_EXIT:
         return exit_daemon(s, e->again, now_us);

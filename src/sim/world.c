@@ -322,6 +322,10 @@ static void for_site(struct world *w, const struct sim_item *item)
         event.kind = EVENT_NOTIFIED;
         event.notified = (struct event_notified){.number = item->a};
         break;
+    case SIM_BACKED_UP:
+        event.kind = EVENT_BACKED_UP;
+        event.backed_up = (struct event_backed_up){0};
+        break;
     case SIM_COUNTED:
         event.kind = EVENT_COUNTED;
         event.counted = (struct event_counted){0};

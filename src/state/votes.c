@@ -21,6 +21,16 @@ bool votes_can_cast(const struct voter *voter, const struct member *m)
                        (!m->row->store || !voter->store || m->row->store == voter->store));
 }
 
+uint32_t votes_count(const struct state *s)
+{
+    struct arena mem = {0};
+    struct voters_row set;
+    uint32_t count = read_set(s, &set, &mem) ? set.voters_n : 0;
+
+    arena_deinit(&mem);
+    return count;
+}
+
 bool votes_has(const struct state *s, const struct member *m)
 {
     struct arena mem = {0};

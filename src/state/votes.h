@@ -22,6 +22,8 @@ struct first_start { /* a zeroed one is valid: over */
 
 /* Whether this member is still the host that became that voter, with its data. NULL: no row of it has arrived. */
 bool votes_can_cast(const struct voter *voter, const struct member *m);
+/* The size of the voter set; 0 while there is none. */
+uint32_t votes_count(const struct state *s);
 /* Whether the member can vote in the voter set; true while there is no set. */
 bool votes_has(const struct state *s, const struct member *m);
 /* Whether the member is in the voter set while half of the set or more is not alive. */

@@ -370,8 +370,8 @@ struct lookup_service lookup_service_copy(struct arena *mem, const struct lookup
 struct lookup_member lookup_member_copy(struct arena *mem, const struct lookup_member *m);
 
 struct effect_backup {
-    uint64_t number;
-    struct bytes path; /* absolute */
+    uint64_t number;   /* 0: no client asked for it */
+    struct bytes path; /* absolute, or a name in the data directory */
 };
 
 /* A stream_open came by this route, from a live member that was admitted: whoever takes it is decided by its

@@ -69,6 +69,30 @@ def forgotten_and_back():
                 raise Failed("pgrep kithd does not find it any more")
 
 
+def two_hosts_forget_each_other():
+    """Both drop their registries when they meet again. The backup that each has left restores the cluster."""
+    with Cluster(2, net="127.3.10") as cluster:
+        cluster.start()
+        cluster.wait_alive(60)
+        first, second = cluster.peers
+        apply(cluster, first, "common")
+        wait("both to hold it", lambda: "common" in services(second), 20)
+        for gone, asked in ((second, first), (first, second)):
+            gone.kill_host()
+            if asked is second:
+                asked.start()
+            wait("it to be forgotten", lambda a=asked, g=gone: a.kith("forget", g.name), 60)
+        first.start()
+        backups = wait("a backup", lambda: glob.glob(os.path.join(cluster.folder, "*", "forgotten-*.backup")), 60)
+        for peer in cluster.peers:
+            peer.kill_host()
+        restored = next(peer for peer in cluster.peers if os.path.dirname(backups[0]) == peer.data)
+        for path in glob.glob(os.path.join(restored.data, "registry.*")):
+            os.unlink(path)
+        restored.start("--restore", backups[0])
+        wait("the service", lambda: "common" in services(restored), 60)
+
+
 SERVER = """
 service: web
 run: {exec: [/usr/bin/python3, -m, http.server, --bind, "${addr}", "${port.http}"]}
@@ -111,4 +135,4 @@ def another_machine_at_its_address():
 
 
 if __name__ == "__main__":
-    sys.exit(story(forgotten_and_back, another_machine_at_its_address))
+    sys.exit(story(forgotten_and_back, two_hosts_forget_each_other, another_machine_at_its_address))

@@ -120,16 +120,18 @@ def leave_gives_up_the_vote(lab):
 
 
 def the_override_leads_out(lab):
-    """Two of three hosts are lost. `kith forget` does not help and says so; `kith voters reset` states its risks and does."""
+    """Two of three hosts are lost. `kith forget` is refused; `kith voters reset` states its risks and does."""
     last = lab.peers[2]
     for peer in lab.peers[:2]:
         peer.kill_host()
     wait_votes([last], 1, 3)
-    expect("forget points to the override", "kith voters reset" in last.kith("forget", "h2"), True)
+    asked = last.kith("forget", "h2", check=False)
+    expect("forget points to the override", (asked.returncode, "kith voters reset" in asked.stderr), (1, True))
     asked = last.kith("voters", "reset", check=False)
     expect("without --force", (asked.returncode, "second majority" in asked.stderr, votes(last)), (1, True, (1, 3)))
     last.kith("voters", "reset", "--force")
     wait_decides(last)
+    last.kith("forget", "h2")
     boot(lab.peers[0])
     wait_votes([last, lab.peers[0]], 2, 2)
 

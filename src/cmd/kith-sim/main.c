@@ -109,6 +109,7 @@ static bool plant(const char *name)
         [PLANT_LEAVER_UNCOUNTED] = "leaver-uncounted",
         [PLANT_FOUNDER_ALONE] = "founder-alone",
         [PLANT_LOCAL_RENEWAL] = "local-renewal",
+        [PLANT_MINORITY_FORGETS] = "minority-forgets",
         [PLANT_NO_NAME_LEASE] = "no-name-lease",
         [PLANT_UNSTARTED_RUN_OVER] = "unstarted-run-over",
         [PLANT_DELETE_SKIPPED] = "delete-skipped",

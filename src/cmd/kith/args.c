@@ -73,7 +73,7 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_REMOVE] = {"remove", 0, FLAG_TEXT, "LINEAGE", "remove these data, which no slot has now"},
     [FLAG_FORCE] =
         {"force", 0, FLAG_SWITCH, NULL,
-         "replace files that are there; of a roll-out: go on without reports; rm, undo, voters reset: whatever speaks against it"},
+         "do it although a check advises against it: replace files, go on without reports, remove, undo or reset"},
     [FLAG_LOOKUP] = {"lookup", 0, FLAG_TEXT, "DIR",
                      "the daemon's lookup folder; else $KITH_LOOKUP, else /var/lib/kith/lookup"},
     [FLAG_ID] = {"id", 0, FLAG_TEXT, "ID",

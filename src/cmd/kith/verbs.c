@@ -380,11 +380,14 @@ static const struct verb verbs[] = {
     {"leave", "", 0, 0, 0,
      "this host leaves: others take over, its instances stop, its daemon ends", NULL, kith_leave},
     {"forget", "NODE", 1, 1, F(REVOKE) | F(ACK), "a dead member will not come back: drop its rows",
-     NULL, kith_forget},
+     "If it returns all the same, it sets its registry aside and joins as a new host. Forgetting one of three\n"
+     "or more voters needs a live majority of them, except with --revoke.\n",
+     kith_forget},
     {"voters reset", "", 0, 0, F(FORCE),
      "make the live hosts the voters after the majority is permanently lost",
      "Without --force it changes nothing, and prints the new voters and the risks. If the missing voters\n"
-     "still run, there are two majorities afterwards. Writes that only they have are lost.\n",
+     "still run, there are two majorities afterwards. Writes that only they have are lost.\n"
+     "`kith members -o wide` lists the voters.\n",
      kith_voters_reset},
     {"cluster init", "", 0, 0, F(NAME) | F(FORCE),
      "make a new cluster's keys, and yours, in the operator's folder",

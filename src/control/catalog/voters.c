@@ -117,7 +117,9 @@ static void say_those(struct buf *out, const struct catalog *c, bool live, const
     while ((node = next(c, &w)) != NULL) {
         if (is_there(c, node) != live || ++n > NAMED_MAX)
             continue;
-        buf_printf(out, "%s" BYTES_FMT, n == 1 ? before : ", ", BYTES_ARG(node_name(c, node)));
+        buf_printf(out, "%s" BYTES_FMT, n == 1 ? before : ", ", BYTES_ARG(node_called(c, node)));
+        if (!live && node_lives(c, node))
+            buf_str(out, " (back, but without its vote)");
     }
     if (n > NAMED_MAX)
         buf_printf(out, " and %u more", n - NAMED_MAX);

@@ -1,5 +1,6 @@
 #include "gossip/membership/gossip_request.h"
 
+#include "base/plant.h"
 #include "gossip/membership/distance.h"
 #include "gossip/membership/seeds.h"
 
@@ -240,6 +241,16 @@ static const struct member *forgettable(const struct request *r, struct turn *t,
     return m;
 }
 
+/* The missing voters may be the majority, on the other side of a partition. They would delete their registries when it
+ * heals. A revocation is never held back, and the survivor of two hosts has no majority to wait for. */
+static bool needs_majority(const struct request *r, const struct turn *t, const struct member *m,
+                           bool revoke)
+{
+    return !revoke && votes_count(t->state) > 2 &&
+           votes_lack_majority_with(t->state, r->core->members, &m->id) &&
+           !PLANTED(PLANT_MINORITY_FORGETS);
+}
+
 #define NO_MAJORITY                                                                                \
     "; warning: it stays in the voter set, because only a majority of the voters can remove it, "  \
     "and no majority is alive. If the missing voters will not return, run `kith voters reset`"
@@ -263,6 +274,14 @@ static void forget_asked(const struct request *r, struct turn *t, const struct i
     const struct member *m = forgettable(r, t, in, forget.node);
     if (!m)
         return;
+    if (needs_majority(r, t, m, forget.revoke)) {
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  BYTES_FMT " is a voter, and this host sees no majority of the voters: the others "
+                            "may be running behind a partition. Bring them back, or run "
+                            "`kith voters reset` first if they are permanently lost",
+                  BYTES_ARG(forget.node));
+        return;
+    }
     struct ulid node = m->id;
     struct changed changed = {.command = ulid_is_zero(&forget.id) ? turn_ulid(t) : forget.id};
     if (record_command(r, t, in, &changed.command, forget.node) != 0 ||
