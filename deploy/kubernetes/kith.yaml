@@ -30,7 +30,7 @@ spec:
       terminationGracePeriodSeconds: 90 # others take over, within 30 s, then services end
       containers:
         - name: kithd
-          image: registry.example/kith:0.2.0 # of deploy/container/build
+          image: registry.example/kith:0.3.0 # of deploy/container/build
           args: [--bind, $(NODE_IP)]
           # securityContext: {privileged: true} is for services with limits, and for those that are images.
           env:
