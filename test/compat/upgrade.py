@@ -74,6 +74,7 @@ def scale(cluster, at, count):
     at.kith("scale", "web", str(count))
     for peer in cluster.running():
         wait("%s to know of %d" % (peer.name, count), lambda p=peer: p.ask("services")[0]["healthy"] == count, 60)
+    wait("surplus instances to stop", lambda: all(i["state"] != "stopping" for i in at.ask("instances")), 60)
 
 
 def start_old(cluster):
