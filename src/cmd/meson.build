@@ -316,6 +316,7 @@ planted = files(
     '../control/placement/rank.c',
     '../control/placement/runs.c',
     '../gossip/membership/first_start.c',
+    '../gossip/membership/gossip_request.c',
     '../gossip/membership/tombstone_gc.c',
     '../state/state.c',
 )

@@ -30,6 +30,7 @@ struct churn {
     uint32_t once_n;
     uint32_t leaving;    /* hosts that are yet to return */
     uint32_t forgetting; /* the host that is yet to learn that it was forgotten; NOBODY */
+    uint64_t forgotten;  /* a bit for each host (modulo 64) that a majority may have forgotten */
     bool healed;
 };
 
@@ -247,6 +248,7 @@ bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
     case FAULT_FORGET:
         if (may_lose_a_voter(c)) {
             c->forgetting = f->who;
+            c->forgotten |= UINT64_C(1) << f->who % 64;
             partition(c, f->who, 1, now_us);
             later(c, ACTION_FORGET, f->who, 0, now_us + 2500 * KITH_MS);
             later(c, ACTION_FORGET_REST, f->who, 0, now_us + 5 * KITH_SEC);
@@ -323,6 +325,8 @@ void churn_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time 
 void churn_step(struct churn *c, uint32_t host, const struct effects *effects, kith_time now_us)
 {
     if (check_begins_anew(effects)) {
+        if (!(c->forgotten & UINT64_C(1) << host % 64))
+            check_violation(c->w->check, host, now_us, "drops its registry for a minority");
         c->forgetting = host == c->forgetting ? NOBODY : c->forgetting;
         churn_check_lost_data(c->check, host);
         churn_clients_lost_data(c->clients, host);
