@@ -10,6 +10,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
@@ -59,6 +60,7 @@ class Lab:
         self.problems: list[str] = []
         self.env = {**os.environ, "KITH_DIR": f"{directory}/operator"}
         self.namespaces: dict[int | str, int] = {}  # descriptors
+        self.changing_rules = threading.Lock()  # nft runs in a host's namespace, and must not be killed with the host
         self.cleanup = contextlib.ExitStack()
 
     def __enter__(self) -> Lab:
@@ -146,11 +148,12 @@ class Lab:
 
     def signal_host(self, host: int, number: int) -> None:
         """Every process in the host's namespace, twice, because one may be forking."""
-        for _ in range(2):
-            for pid in map(int, sh("ip", "netns", "pids", self.namespace(host), check=False).stdout.split()):
-                if pid != os.getpid():  # a thread of this process enters the namespace to open a socket
-                    with contextlib.suppress(ProcessLookupError):
-                        os.kill(pid, number)
+        with self.changing_rules:
+            for _ in range(2):
+                for pid in map(int, sh("ip", "netns", "pids", self.namespace(host), check=False).stdout.split()):
+                    if pid != os.getpid():  # a thread of this process enters the namespace to open a socket
+                        with contextlib.suppress(ProcessLookupError):
+                            os.kill(pid, number)
 
     def expect_exit(self, host: int) -> None:
         daemon = self.daemons[host]
@@ -199,9 +202,10 @@ class Lab:
             sources = ", ".join(sorted({self.address(a) for a, b in pairs if b == host}))
             rules = f"iifname eth0 ip saddr {{ {sources} }} drop\n" if sources else ""
             rules += f"iifname eth0 numgen random mod 100 < {loss_percent} drop\n" if loss_percent else ""
-            sh("ip", "netns", "exec", self.namespace(host), "nft", "-f", "-",
-               text="table ip chaos\ndelete table ip chaos\n"
-                    f"table ip chaos {{\nchain in {{\ntype filter hook input priority 0;\n{rules}}}\n}}\n")
+            with self.changing_rules:
+                sh("ip", "netns", "exec", self.namespace(host), "nft", "-f", "-",
+                   text="table ip chaos\ndelete table ip chaos\n"
+                        f"table ip chaos {{\nchain in {{\ntype filter hook input priority 0;\n{rules}}}\n}}\n")
 
     # ---- clients ----
 
