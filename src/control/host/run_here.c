@@ -96,13 +96,12 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
     return false;
 }
 
-/* It was withdrawn, or refused after this host had claimed it. */
+/* It was withdrawn, or refused. */
 static bool is_unstarted(const struct local *i)
 {
-    bool rests =
-        i->state == INSTANCE_STATE_STOPPED || (i->state == INSTANCE_STATE_REFUSED && i->claim_us);
-
-    return i->run_ms && rests && !i->started_ms && !i->done;
+    return i->run_ms &&
+           (i->state == INSTANCE_STATE_STOPPED || i->state == INSTANCE_STATE_REFUSED) &&
+           !i->started_ms && !i->done;
 }
 
 static void report_superseded(const struct context *c, struct turn *t, struct local *i)
@@ -166,8 +165,10 @@ bool run_here_is_witness(const struct locals *locals, const struct context *c, c
     if (!i->run_ms || i->run_superseded || (i->state != INSTANCE_STATE_REFUSED && !is_unstarted(i)))
         return false;
     struct job_run grant = grant_of(t, i);
+    bool may_have_claimed = i->state == INSTANCE_STATE_STOPPED || i->claim_us;
 
-    return is_here(c, &grant) || (is_unstarted(i) && may_be_granted(locals, t, i));
+    return is_here(c, &grant) ||
+           (is_unstarted(i) && may_have_claimed && may_be_granted(locals, t, i));
 }
 
 bool run_here_is_hopeless(const struct turn *t, const struct local *i)
