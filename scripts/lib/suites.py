@@ -196,6 +196,7 @@ def suite_sim(build):
     total.add(run_program("sweep --leases", ["scripts/sweep", "--build", "build", "--seeds", str(LEASE_SEEDS), "--leases"]))
     total.add(run_program("sweep --churn", ["scripts/sweep", "--build", build, "--seeds", str(SANITIZED_SEEDS), "--churn"]))
     total.add(run_program("sweep --churn", ["scripts/sweep", "--build", "build", "--seeds", str(CHURN_SEEDS), "--churn"]))
+    total.add(run_program("sweep --churn --moves", ["scripts/sweep", "--build", "build", "--seeds", str(CHURN_SEEDS), "--churn", "--moves"]))
     return total
 
 

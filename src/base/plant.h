@@ -19,6 +19,7 @@ enum kith_plant {
     PLANT_FOUNDER_ALONE,    /* a founder that starts empty decides without asking its seeds */
     PLANT_LOCAL_RENEWAL,    /* a session is renewed without the voters' confirmation */
     PLANT_MINORITY_FORGETS, /* a host without a majority forgets voters */
+    PLANT_HANDOVER_UNDONE,  /* a placement from before a move of data can win against it */
     PLANT_NO_NAME_LEASE,    /* a re-created service ignores the leases of its predecessor */
     PLANT_UNSTARTED_RUN_OVER,  /* a run that was granted and never started counts as finished */
     PLANT_DELETE_SKIPPED,      /* deleting a key that the host lacks writes no tombstone */

@@ -313,6 +313,7 @@ planted = files(
     '../control/host/rolling.c',
     '../control/kv/control_keys.c',
     '../control/kv/renewals.c',
+    '../control/placement/place.c',
     '../control/placement/rank.c',
     '../control/placement/runs.c',
     '../gossip/membership/first_start.c',

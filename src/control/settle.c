@@ -63,7 +63,7 @@ static bool decide(struct control *c, struct turn *t)
             mesh_use_look(&c->endpoints, x, &c->locals, t->now_us);
         x->mesh_asked = false;
         due(x, c->locals.at_us);
-        due(x, arrivals_settle(&c->arrivals, x, t));
+        due(x, arrivals_settle(&c->arrivals, &c->locals, x, t));
         due(x, claiming_settle(&c->store, &c->locals, x, t));
         due(x, lease_expiry_settle(&c->store, x, t));
         due(x, reads_settle(&c->reads, t));

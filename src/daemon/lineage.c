@@ -69,10 +69,18 @@ static void print_aside(struct buf *out, const char *dir, const struct ulid *dat
     buf_printf(out, "%s.old-%s", dir, ulid_text(data).s);
 }
 
+static void remove_mark(const char *dir)
+{
+    char above[PATH_SIZE], name[PATH_SIZE], path[2 * PATH_SIZE];
+
+    (void)split(dir, above, name);
+    snprintf(path, sizeof path, "%s/%s", above, name);
+    (void)unlink(path);
+}
+
 void lineage_retire(struct buf *out, const char *dir, const struct ulid *data)
 {
     struct ulid mark = read_mark(dir);
-    char above[PATH_SIZE], name[PATH_SIZE], path[2 * PATH_SIZE];
 
     print_aside(out, dir, data);
     if (!ulid_equal(&mark, data))
@@ -82,9 +90,7 @@ void lineage_retire(struct buf *out, const char *dir, const struct ulid *data)
         buf_str(out, dir);
         return;
     }
-    (void)split(dir, above, name);
-    snprintf(path, sizeof path, "%s/%s", above, name);
-    (void)unlink(path);
+    remove_mark(dir);
 }
 
 /* Of one that was made before lineages were known: of the time when it was last changed. */
@@ -177,8 +183,8 @@ void lineage_reuse(const char *dir, const char *to, const struct ulid *data)
 {
     struct ulid mark = read_mark(dir);
 
-    if (ulid_equal(&mark, data) && access(to, F_OK) != 0)
-        (void)rename(dir, to); /* else all of it comes */
+    if (ulid_equal(&mark, data) && access(to, F_OK) != 0 && rename(dir, to) == 0)
+        remove_mark(dir); /* else an instance would take an empty directory for these data */
 }
 
 int lineage_settle(const char *from, const char *dir, const struct ulid *data,

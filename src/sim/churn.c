@@ -13,6 +13,9 @@
 enum action {                     /* a of SIM_CHURN */
               ACTION_APPLY,       /* the service and the periodic job */
               ACTION_APPLY_ONCE,  /* another `once` job */
+              ACTION_APPLY_STATE, /* the service with state */
+              ACTION_MOVE,        /* that service, or drain a host */
+              ACTION_UNDRAIN,     /* host b */
               ACTION_REMOVE,      /* the service */
               ACTION_RETURN,      /* the host starts as soon as its daemon has exited */
               ACTION_PARTITION,   /* b hosts, from this one on, against the rest */
@@ -31,7 +34,7 @@ struct churn {
     uint32_t leaving;    /* hosts that are yet to return */
     uint32_t forgetting; /* the host that is yet to learn that it was forgotten; NOBODY */
     uint64_t forgotten;  /* a bit for each host (modulo 64) that a majority may have forgotten */
-    bool healed;
+    bool moves, healed;
 };
 
 static void later(struct churn *c, enum action action, uint32_t host, uint64_t b, kith_time at_us)
@@ -41,7 +44,7 @@ static void later(struct churn *c, enum action action, uint32_t host, uint64_t b
     sim_queue_add(c->w->queue, &item);
 }
 
-struct churn *churn_new(struct site_world *w, struct plan *plan)
+struct churn *churn_new(struct site_world *w, struct plan *plan, bool moves)
 {
     struct churn *c = mem_alloc(sizeof(*c));
 
@@ -49,7 +52,10 @@ struct churn *churn_new(struct site_world *w, struct plan *plan)
                         .plan = plan,
                         .check = churn_check_new(w),
                         .clients = churn_clients_new(w, CLUSTER_IS_UP),
+                        .moves = moves,
                         .forgetting = NOBODY};
+    if (moves)
+        later(c, ACTION_APPLY_STATE, 0, 0, CLUSTER_IS_UP);
     later(c, ACTION_APPLY, 0, 0, CLUSTER_IS_UP);
     later(c, ACTION_APPLY_ONCE, 0, 0, CLUSTER_IS_UP);
     return c;
@@ -134,6 +140,54 @@ static void remove_service(struct churn *c, uint32_t host, kith_time now_us)
                              .force = rng_below(c->w->rng, 2) == 0};
 
     churn_clients_command(c->clients, host, WIRE_CHANGE, &request, now_us);
+}
+
+static void apply_state(struct churn *c, kith_time now_us)
+{
+    struct bytes program = bytes_str("/usr/bin/example");
+    struct service_spec spec = {.name = bytes_str(CHURN_STATE),
+                                .count = 1,
+                                .argv = &program,
+                                .argv_n = 1,
+                                .data = DATA_KIND_STATE,
+                                .stop = {.signal = 15, .grace_ms = 500}};
+
+    spec.partition = rng_below(c->w->rng, 2) ? PARTITION_QUORUM : PARTITION_AVAILABLE;
+    apply(c, 0, &spec, 1, now_us);
+    later(c, ACTION_MOVE, 0, 0, now_us + KITH_SEC);
+}
+
+static void change_at(struct churn *c, uint32_t host, enum command_kind kind, uint32_t about,
+                      kith_time now_us)
+{
+    struct ulid_text node = ulid_text(site_node(c->w->sites[about]));
+    struct change request = {
+        .id = command_id(c, host, now_us), .kind = kind, .node = bytes_str(node.s)};
+
+    if (kind == COMMAND_KIND_MOVE)
+        request.service = bytes_str(CHURN_STATE);
+    churn_clients_command(c->clients, host, WIRE_CHANGE, &request, now_us);
+}
+
+static void move_state(struct churn *c, kith_time now_us)
+{
+    uint32_t host = any_host(c), about = any_host(c);
+    bool drains = rng_below(c->w->rng, 8) == 0;
+
+    change_at(c, host, drains ? COMMAND_KIND_DRAIN : COMMAND_KIND_MOVE, about, now_us);
+    if (drains)
+        later(c, ACTION_UNDRAIN, host, about,
+              now_us + rng_between(c->w->rng, KITH_SEC, 5 * KITH_SEC));
+    later(c, ACTION_MOVE, 0, 0, now_us + rng_between(c->w->rng, 300 * KITH_MS, 2500 * KITH_MS));
+}
+
+/* Until the host that is asked is up. */
+static void undrain(struct churn *c, const struct sim_item *item)
+{
+    if (site_works(c->w->sites[item->host]))
+        change_at(c, item->host, COMMAND_KIND_UNDRAIN, (uint32_t)item->b, item->at_us);
+    else
+        later(c, ACTION_UNDRAIN, item->host, item->b, item->at_us + KITH_SEC);
 }
 
 static void forget_gone(struct churn *c, kith_time now_us)
@@ -241,12 +295,12 @@ bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
         happens = shut_down_several(c, f, now_us);
         break;
     case FAULT_WIPE:
-        happens = may_lose_a_voter(c);
+        happens = !c->moves && may_lose_a_voter(c);
         if (happens)
             wipe(c, f, now_us);
         break;
     case FAULT_FORGET:
-        if (may_lose_a_voter(c)) {
+        if (!c->moves && may_lose_a_voter(c)) {
             c->forgetting = f->who;
             c->forgotten |= UINT64_C(1) << f->who % 64;
             partition(c, f->who, 1, now_us);
@@ -295,6 +349,10 @@ static void act_until_healed(struct churn *c, const struct sim_item *item)
         apply_services(c, item->host, item->at_us);
     else if (item->a == ACTION_APPLY_ONCE)
         apply_once(c, item->at_us);
+    else if (item->a == ACTION_APPLY_STATE)
+        apply_state(c, item->at_us);
+    else if (item->a == ACTION_MOVE)
+        move_state(c, item->at_us);
     else if (item->a == ACTION_REMOVE)
         remove_service(c, item->host, item->at_us);
     else if (item->a == ACTION_FORGET_REST)
@@ -311,6 +369,8 @@ void churn_item(struct churn *c, const struct sim_item *item)
         come_back(c, item);
     else if (item->a == ACTION_FORGET)
         forget(c, item->host, item->at_us);
+    else if (item->a == ACTION_UNDRAIN)
+        undrain(c, item);
     else if (item->a == ACTION_FORGET_GONE)
         forget_gone(c, item->at_us);
     else if (!c->healed)

@@ -11,16 +11,19 @@
  *
  * Only one host at a time loses its data or resigns, so a majority of the voters always keeps its data. The operator
  * also applies jobs. churn_check.h and churn_clients.h list what must hold. After healing, every host must be a voter.
+ *
+ * With `moves` no host is wiped or forgotten. The operator moves a service with state and drains hosts, at any host.
  */
 #include "sim/plan.h"
 
 #define CHURN_ROUTE   (1ull << 61)
 #define CHURN_SERVICE "s1" /* names that have `partition: quorum` in sim_leases.h */
+#define CHURN_STATE   "state"
 #define CHURN_JOB     "s2"
 
 struct churn;
 
-struct churn *churn_new(struct site_world *w, struct plan *plan);
+struct churn *churn_new(struct site_world *w, struct plan *plan, bool moves);
 void churn_free(struct churn *c); /* may be given NULL */
 
 /* False: the fault is none of those above, and is left to plan_begin(). */

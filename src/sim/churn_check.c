@@ -270,7 +270,8 @@ static void note_events(struct churn_check *c, uint32_t host, struct arena *mem)
 static void check_start(struct churn_check *c, uint32_t host, const struct effect_start *e,
                         kith_time now_us)
 {
-    bool service = bytes_equal_str(e->service, CHURN_SERVICE);
+    bool service =
+        bytes_equal_str(e->service, CHURN_SERVICE) || bytes_equal_str(e->service, CHURN_STATE);
     struct buf slot = {0};
 
     sim_procs_name(&slot, e);
@@ -290,6 +291,18 @@ static void check_start(struct churn_check *c, uint32_t host, const struct effec
         run->started = true;
     }
     buf_deinit(&slot);
+}
+
+static void check_move(struct churn_check *c, uint32_t host, const struct effect_move_data *e,
+                       kith_time now_us)
+{
+    bool replaces =
+        e->pass == DATA_PASS_LIVE || e->pass == DATA_PASS_LAST || e->pass == DATA_PASS_REMOVE;
+
+    if (replaces && bytes_equal_str(e->service, CHURN_STATE) &&
+        sim_procs_of(site_procs(c->w->sites[host]), CHURN_STATE "/0", now_us))
+        check_violation(c->w->check, host, now_us,
+                        "the data of a running process are replaced or removed");
 }
 
 static bool once_jobs_are_granted(const struct state *state, struct buf *why)
@@ -382,6 +395,8 @@ void churn_check_step(struct churn_check *c, uint32_t host, const struct effects
             check_store(c, host, &e->store, now_us, &mem);
         } else if (e->kind == EFFECT_START) {
             check_start(c, host, &e->start, now_us);
+        } else if (e->kind == EFFECT_MOVE_DATA) {
+            check_move(c, host, &e->move_data, now_us);
         }
     }
     note_events(c, host, &mem);

@@ -176,7 +176,7 @@ static void setup(struct world *w, const struct world_options *o)
     c->on_reply = reply;
     w->plan = plan_new(c, o->faults);
     if (o->faults == PLAN_CHURN)
-        c->churn = churn_new(c, w->plan);
+        c->churn = churn_new(c, w->plan, o->moves);
     at(w, SIM_HEAL, 0, o->until_us);
     schedule_load(w, o);
     schedule_faults(w, o);

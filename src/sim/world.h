@@ -41,6 +41,7 @@ struct world_options {
     bool race;          /* clients race for a key and a lock, see race.h */
     bool jobs;          /* the operator applies jobs, see sim_jobs.h, and changes nothing later */
     bool leases;        /* the operator's services have each a `partition`, see sim_leases.h */
+    bool moves;         /* with PLAN_CHURN: see churn.h */
     bool replaces; /* with PLAN_CUTS some hosts are gone for good, and others come in their place */
     uint32_t counters;     /* only so many, and they count; 0: as `race` says */
     enum plan_kind faults; /* random ones; with PLAN_CUTS the operator changes nothing later */

@@ -23,7 +23,7 @@ int kith_plant = PLANT_NONE;
 
 static const char usage[] =
     "usage: kith-sim [--peers N] [--seed S] [--seeds COUNT] [--scenario FILE] [--until SECONDS]\n"
-    "                [--rival NAME] [--calm | --crashes | --cuts | --churn] [--jobs | --race | --count N | --leases] [--replace]\n"
+    "                [--rival NAME] [--calm | --crashes | --cuts | --churn] [--jobs | --race | --count N | --leases] [--replace] [--moves]\n"
     "                [--twice] [--measure] [--trace] [-o text|json]\n"
     "\n"
     "Runs a cluster of N hosts in virtual time under faults drawn from the seed, heals it, and "
@@ -53,6 +53,7 @@ static const char usage[] =
     "                    changes anything after the beginning\n"
     "  --churn           hosts leave, shut down together, are wiped and forgotten, and a service is\n"
     "                    re-created, all during partitions; 3 to 31 hosts, by default 3 to 5\n"
+    "  --moves           with --churn: no host loses its data, and a service with state is moved all the time\n"
     "  --count N         clients at the first N peers count a key up by compare and set, one after the other\n"
     "  --twice           run each seed twice and compare the trace hashes\n"
     "  --measure         print what was measured, also without a scenario that says warm\n"
@@ -72,7 +73,7 @@ static const char usage[] =
 struct options {
     uint64_t peers, seed, seeds, until_s, counters;
     const char *scenario;
-    bool calm, jobs, leases, race, replaces, twice, trace, measure, json;
+    bool calm, jobs, leases, race, replaces, moves, twice, trace, measure, json;
     enum plan_kind faults;
     enum world_rival rival;
     bool datagrams;
@@ -110,6 +111,7 @@ static bool plant(const char *name)
         [PLANT_FOUNDER_ALONE] = "founder-alone",
         [PLANT_LOCAL_RENEWAL] = "local-renewal",
         [PLANT_MINORITY_FORGETS] = "minority-forgets",
+        [PLANT_HANDOVER_UNDONE] = "handover-undone",
         [PLANT_NO_NAME_LEASE] = "no-name-lease",
         [PLANT_UNSTARTED_RUN_OVER] = "unstarted-run-over",
         [PLANT_DELETE_SKIPPED] = "delete-skipped",
@@ -153,6 +155,7 @@ enum {
     OPT_JOBS,
     OPT_LEASES,
     OPT_REPLACE,
+    OPT_MOVES,
     OPT_COUNT,
     OPT_TWICE,
     OPT_MEASURE,
@@ -175,6 +178,7 @@ static const struct option long_options[] = {
     {"jobs", no_argument, NULL, OPT_JOBS},
     {"leases", no_argument, NULL, OPT_LEASES},
     {"replace", no_argument, NULL, OPT_REPLACE},
+    {"moves", no_argument, NULL, OPT_MOVES},
     {"count", required_argument, NULL, OPT_COUNT},
     {"twice", no_argument, NULL, OPT_TWICE},
     {"measure", no_argument, NULL, OPT_MEASURE},
@@ -226,6 +230,9 @@ static int option(struct options *o, int c)
         return 0;
     case OPT_LEASES:
         o->leases = true;
+        return 0;
+    case OPT_MOVES:
+        o->moves = true;
         return 0;
     case OPT_REPLACE:
         o->replaces = true;
@@ -286,6 +293,7 @@ static bool run_seed(const struct options *o, const struct sim_scenario *scenari
     options.jobs = o->jobs;
     options.leases = o->leases;
     options.replaces = o->replaces;
+    options.moves = o->moves;
     options.counters = (uint32_t)o->counters;
     options.until_us = (kith_time)o->until_s * KITH_SEC;
     options.map = map;

@@ -30,6 +30,8 @@ static void print_command(const struct sim_report *r, FILE *out)
         fputs(" --leases", out);
     if (r->options->replaces)
         fputs(" --replace", out);
+    if (r->options->moves)
+        fputs(" --moves", out);
     if (r->options->counters)
         fprintf(out, " --count %u", r->options->counters);
     if (r->twice)

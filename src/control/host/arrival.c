@@ -290,7 +290,8 @@ static void drop(struct arrivals *all, uint32_t k)
     all->items[k] = all->items[--all->count];
 }
 
-kith_time arrivals_settle(struct arrivals *all, struct context *c, struct turn *t)
+kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, struct context *c,
+                          struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
@@ -308,13 +309,15 @@ kith_time arrivals_settle(struct arrivals *all, struct context *c, struct turn *
             continue;
         }
         if (a->over) {
-            if (!is_useless(c, p))
+            if (!is_useless(c, p) || folders_are_used(locals, &a->service, &a->slot))
                 continue;
             folders_leave(c, t, &a->data);
             drop(all, k);
             continue;
         }
-        if (!node_lives(&c->catalog, &a->source)) { /* until it is back */
+        /* A pass takes the copy that is here as its starting point. */
+        if (!node_lives(&c->catalog, &a->source) ||
+            folders_are_used(locals, &a->service, &a->slot)) {
             begin_again(a, t->now_us);
             continue;
         }

@@ -54,7 +54,8 @@ struct arrivals { /* a zeroed one is valid and empty */
 };
 
 void arrivals_deinit(struct arrivals *a);
-kith_time arrivals_settle(struct arrivals *arrivals, struct context *c, struct turn *t);
+kith_time arrivals_settle(struct arrivals *arrivals, const struct locals *locals, struct context *c,
+                          struct turn *t);
 void arrivals_moved(struct arrivals *arrivals, struct locals *locals, struct context *c,
                     struct turn *t, const struct event_data_moved *e);
 /* Message slot_handed. */

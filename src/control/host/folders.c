@@ -213,7 +213,7 @@ void folders_time(struct locals *locals, struct context *c, struct turn *t, stru
 
     if (ulid_is_zero(&i->data) || !i->spec)
         return;
-    if (is_copied(c, i)) {
+    if (is_copied(c, i) && !folders_are_used(locals, &i->service, &i->slot)) {
         drop_copy(c, t, i);
     } else if (is_outdated(c, i)) {
         folders_keep_aside(locals, c, t, i->spec, &i->slot, &i->data);
@@ -323,6 +323,20 @@ void folders_retire(struct locals *locals, struct context *c, struct turn *t, co
 {
     if (!ulid_is_zero(&i->data) && is_dropped(t, &i->data))
         folders_drop(locals, c, t, &i->data);
+}
+
+bool folders_are_used(const struct locals *locals, const struct ulid *service,
+                      const struct slot *slot)
+{
+    struct local *i;
+
+    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    {
+        if (i->phase != PHASE_IDLE && ulid_equal(&i->service, service) &&
+            slot_compare(&i->slot, slot) == 0)
+            return true;
+    }
+    return false;
 }
 
 bool folders_are_shared(const struct local *other, const struct local *i)

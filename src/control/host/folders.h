@@ -51,6 +51,10 @@ void folders_drop(struct locals *locals, struct context *c, struct turn *t,
 void folders_retire(struct locals *locals, struct context *c, struct turn *t,
                     const struct local *i);
 
+/* An instance of this slot has a process here, so nothing may replace or remove its directory. */
+bool folders_are_used(const struct locals *locals, const struct ulid *service,
+                      const struct slot *slot);
+
 /* With the same slot they would have one folder: they are of one service, or `other` is of one of that name that was
  * removed by force, and has not ended yet. */
 bool folders_are_shared(const struct local *other, const struct local *i);

@@ -1,5 +1,6 @@
 #include "control/host/handing.h"
 
+#include "control/host/folders.h"
 #include "control/host/lifecycle.h"
 #include "control/placement/hold.h"
 #include "control/placement/place.h"
@@ -183,7 +184,7 @@ static struct slot_handed hand_job(const struct locals *locals, struct context *
     answer.ended = true;
     answer.started_ms = p->row.run_ms;
     answer.given = request->step == HAND_STEP_GIVE && request->started_ms == row.run_ms &&
-                   place_write(c, t, s, &slot, &row);
+                   place_hand_over(c, t, s, &slot, &row);
     return answer;
 }
 
@@ -214,9 +215,30 @@ static void end(struct context *c, struct turn *t, struct local *i, const struct
     arena_deinit(&mem);
 }
 
+/* No process uses the data, and none starts. */
+static bool rests(const struct locals *locals, const struct turn *t, const struct local *i)
+{
+    return t->now_us < i->handed_until_us && !folders_are_used(locals, &i->service, &i->slot);
+}
+
+/* Another instance of the slot may have run on the same data since this one did. */
+static int64_t last_start_ms(const struct locals *locals, const struct local *i)
+{
+    int64_t last_ms = 0;
+    struct local *other;
+
+    TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
+    {
+        if (ulid_equal(&other->service, &i->service) && slot_compare(&other->slot, &i->slot) == 0 &&
+            other->started_ms > last_ms)
+            last_ms = other->started_ms;
+    }
+    return last_ms;
+}
+
 /* Nothing was written since the data were brought. */
-static bool give(struct context *c, struct turn *t, const struct local *i, const struct ulid *to,
-                 const struct slot_hand *request)
+static bool give(const struct locals *locals, struct context *c, struct turn *t,
+                 const struct local *i, const struct ulid *to, const struct slot_hand *request)
 {
     bool returns = local_named(c, i)->row.returned;
     struct bytes reason = bytes_str(returns ? "it moved back: it could not run on the other host"
@@ -233,13 +255,13 @@ static bool give(struct context *c, struct turn *t, const struct local *i, const
         .reasons_n = 1,
     };
 
-    return i->phase == PHASE_IDLE && t->now_us < i->handed_until_us &&
-           i->started_ms == request->started_ms &&
-           place_write(c, t, catalog_get(&c->catalog, &i->service), &i->slot, &row);
+    return rests(locals, t, i) && last_start_ms(locals, i) == request->started_ms &&
+           place_hand_over(c, t, catalog_get(&c->catalog, &i->service), &i->slot, &row);
 }
 
-static struct slot_handed hand_instance(struct context *c, struct turn *t, struct local *i,
-                                        const struct ulid *to, const struct slot_hand *request)
+static struct slot_handed hand_instance(const struct locals *locals, struct context *c,
+                                        struct turn *t, struct local *i, const struct ulid *to,
+                                        const struct slot_hand *request)
 {
     const struct placement *p = local_named(c, i);
 
@@ -249,14 +271,14 @@ static struct slot_handed hand_instance(struct context *c, struct turn *t, struc
         else if (request->step == HAND_STEP_GO_ON)
             i->handed_until_us = 0;
         else
-            (void)give(c, t, i, to, request);
+            (void)give(locals, c, t, i, to, request);
     }
     p = local_placement(c, i);
     return (struct slot_handed){.instance = i->id,
                                 .step = request->step,
                                 .given = p && ulid_equal(&p->row.instance, &request->successor),
-                                .ended = i->phase == PHASE_IDLE && t->now_us < i->handed_until_us,
-                                .started_ms = i->started_ms};
+                                .ended = rests(locals, t, i),
+                                .started_ms = last_start_ms(locals, i)};
 }
 
 void handing_asked(struct locals *locals, struct context *c, struct turn *t,
@@ -271,7 +293,7 @@ void handing_asked(struct locals *locals, struct context *c, struct turn *t,
         readable && ulid_is_zero(&request.job) ? local_find(locals, &request.instance) : NULL;
 
     if (i || (readable && !ulid_is_zero(&request.job))) {
-        struct slot_handed answer = i ? hand_instance(c, t, i, &in->who.id, &request)
+        struct slot_handed answer = i ? hand_instance(locals, c, t, i, &in->who.id, &request)
                                       : hand_job(locals, c, t, &in->who.id, &request);
 
         slot_handed_encode(&out, &answer);

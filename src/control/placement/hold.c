@@ -141,6 +141,19 @@ void hold_next(const struct catalog *c, const struct service *s, const struct pl
     }
 }
 
+bool hold_has_moved_on(const struct placement *p, const struct instance *i)
+{
+    if (!p || p->epoch < HOLD_HANDOVER_EPOCHS || ulid_equal(&p->row.instance, instance_id(i)))
+        return false;
+    struct arena mem = {0};
+    const struct instance_row *says = instance_says(i, &mem);
+    bool moved =
+        says->epoch <= p->epoch - HOLD_HANDOVER_EPOCHS && ulid_equal(&says->data, &p->row.data);
+
+    arena_deinit(&mem);
+    return moved;
+}
+
 static const struct placement *placement_named(const struct service *s, struct bytes slot)
 {
     struct placement *p;

@@ -21,6 +21,8 @@
 #include "control/catalog/lost.h"
 #include "control/catalog/service_status.h"
 
+#define HOLD_HANDOVER_EPOCHS 10000u /* that a placement skips when its data have moved */
+
 struct holding {
     struct ulid node;    /* the host that has them; zero: nothing is there yet */
     struct ulid lineage; /* zero: of before lineages were known */
@@ -51,5 +53,8 @@ bool hold_binds(const struct catalog *c, const struct lost *lost, const struct t
 /* Fills in what the next placement of a slot says of its data; node and instance are given. */
 void hold_next(const struct catalog *c, const struct service *s, const struct placement *former,
                struct placement_row *row);
+
+/* The instance ran on these data before they moved. A row that shows it as running is outdated. */
+bool hold_has_moved_on(const struct placement *p, const struct instance *i);
 
 #endif

@@ -1,6 +1,7 @@
 #include "control/placement/place.h"
 
 #include "base/mem.h"
+#include "base/plant.h"
 #include "control/catalog/tags.h"
 #include "control/placement/choice.h"
 #include "control/placement/displace.h"
@@ -96,8 +97,8 @@ static bool follows_failure(const struct catalog *c, const struct placement *for
                  (former->row.failed && i->state != INSTANCE_STATE_RUNNING));
 }
 
-bool place_write(struct context *c, struct turn *t, const struct service *s,
-                 const struct slot *slot, struct placement_row *row)
+static bool write_ahead(struct context *c, struct turn *t, const struct service *s,
+                        const struct slot *slot, struct placement_row *row, uint64_t epochs)
 {
     const struct placement *former = catalog_placement(s, slot);
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -121,7 +122,7 @@ bool place_write(struct context *c, struct turn *t, const struct service *s,
     }
     placement_key_put(&key, &s->id, slot);
     placement_row_encode(&value, row);
-    epoch = state_major(t->state, TABLE_ID_PLACEMENT, buf_bytes(&key)) + 1;
+    epoch = state_major(t->state, TABLE_ID_PLACEMENT, buf_bytes(&key)) + epochs;
     int result = context_put(c, t, TABLE_ID_PLACEMENT, buf_bytes(&key), buf_bytes(&value), epoch);
 
     row->fared = NULL;
@@ -131,6 +132,19 @@ bool place_write(struct context *c, struct turn *t, const struct service *s,
     buf_deinit(&key);
     buf_deinit(&value);
     return result == 0;
+}
+
+bool place_write(struct context *c, struct turn *t, const struct service *s,
+                 const struct slot *slot, struct placement_row *row)
+{
+    return write_ahead(c, t, s, slot, row, 1);
+}
+
+bool place_hand_over(struct context *c, struct turn *t, const struct service *s,
+                     const struct slot *slot, struct placement_row *row)
+{
+    return write_ahead(c, t, s, slot, row,
+                       PLANTED(PLANT_HANDOVER_UNDONE) ? 1 : HOLD_HANDOVER_EPOCHS);
 }
 
 void place_confirm(struct context *c, struct turn *t, const struct vacancy *v)

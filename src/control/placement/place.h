@@ -25,6 +25,10 @@ kith_time place_settle(struct place *place, struct context *c, struct turn *t);
  * zero of its data and of where it is to move to follows from the former one. False: it could not be. */
 bool place_write(struct context *c, struct turn *t, const struct service *s,
                  const struct slot *slot, struct placement_row *row);
+/* The same by the host that gives the slot's data away. The row skips HOLD_HANDOVER_EPOCHS, so it wins against whatever
+ * hosts write that have not heard of it: those rows name the copy that is now outdated. */
+bool place_hand_over(struct context *c, struct turn *t, const struct service *s,
+                     const struct slot *slot, struct placement_row *row);
 /* The slot is where it is, as vacancy_look() found: its row is to say so. */
 void place_confirm(struct context *c, struct turn *t, const struct vacancy *v);
 /* Where else a slot could go: the best host, or `wanted` if that has room. False: there is none. */

@@ -320,7 +320,7 @@ void vacancy_look(struct place *p, const struct catalog *c, struct turn *t, stru
     const struct contest *contest;
 
     v->kind = VACANCY_NONE;
-    if (runs && !runs->given_up) {
+    if (runs && !runs->given_up && !hold_has_moved_on(v->former, runs)) {
         if (is_handed_over(c, v->former) ||
             (v->former && ulid_equal(&v->former->row.instance, instance_id(runs))))
             return;

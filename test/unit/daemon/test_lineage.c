@@ -202,6 +202,9 @@ static void test_what_was_brought_takes_its_place(void **state)
     write_here(&p, "newer");
     lineage_reuse(p.dir, from, &data);
     assert_true(has(from, "newer"));
+    assert_int_equal(
+        lineage_begin(p.dir, &(struct lineage_want){id(4), id(2), .state = true}, &found, &why),
+        LINEAGE_ABSENT);
     buf_deinit(&why);
     end(&p);
 }

@@ -338,6 +338,39 @@ static void test_data_that_a_move_sets_aside_are_listed(void **state)
     world_free(w);
 }
 
+/* Its rows are of higher epochs than one move makes, and name the copy that the data have left. */
+static void test_a_host_that_missed_a_move_does_not_undo_it(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_db(DATA_KIND_STATE, &host);
+    unsigned to = (host + 1) % 3, deaf = (host + 2) % 3;
+
+    for (unsigned k = 0; k < 3; k++)
+        w->nodes[deaf].cut_from[k] = w->nodes[k].cut_from[deaf] = k != deaf;
+    for (unsigned k = 0; k < 5; k++) {
+        move(w, deaf, to);
+        assert_true(world_done(w));
+    }
+    move(w, host, to);
+    world_until(w, world_running_on(w, to, "db") == 1, 5 * KITH_SEC);
+    size_t moved = world_log_end(w);
+
+    for (unsigned k = 0; k < 3; k++) {
+        world_heal(w, deaf, k);
+        world_revive(w, k);
+    }
+    for (kith_time until_us = w->now_us + 5 * KITH_SEC; w->now_us < until_us;
+         world_pass(w, KITH_MS))
+        assert_true(ulid_equal(&service_placements(world_service(w, host, "db"))->row.node,
+                               &w->nodes[to].id));
+    assert_true(is_at(w, to));
+    assert_int_equal(world_logged(w, "start db", moved), 0);
+    assert_int_equal(world_logged(w, "bring db", moved), 0);
+    assert_null(strstr(buf_cstr(&w->log), "WRONG"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -352,6 +385,7 @@ int main(void)
         cmocka_unit_test(test_a_host_that_leaves_places_nothing_on_itself),
         cmocka_unit_test(test_no_move_to_a_drained_host),
         cmocka_unit_test(test_data_that_a_move_sets_aside_are_listed),
+        cmocka_unit_test(test_a_host_that_missed_a_move_does_not_undo_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
