@@ -357,7 +357,7 @@ static void settle(struct peer *p, struct turn *t)
 }
 
 /* A forgotten host sends none of its rows any more. Its registry is the last copy if two sides of a partition forgot
- * each other, so it writes a backup first. Until then it stores nothing: after a crash it receives the verdict again. */
+ * each other, so it writes a backup first. Until then it stores nothing: after a crash it gets the verdict again. */
 static void back_up_first(struct peer *p, struct turn *t)
 {
     const char *name =

@@ -7,7 +7,8 @@
  * The verdict that forgot it stands, whatever the incarnation, until the peer's member row names that verdict's stamp
  * (member_row.anew): until then it counts as dead, and nobody compares rows with it. Whoever hears from it sends it the
  * verdict. It then exports what it wrote in its own name for others to see (EFFECT_EXPORT; what of it had reached them
- * it cannot know), backs up its registry, drops all rows but those that say where the others are, and its daemon starts once more.
+ * it cannot know), backs up its registry, drops all rows but those that say where the others are, and its daemon starts
+ * once more.
  */
 #include "gossip/common/core.h"
 
