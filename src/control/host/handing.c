@@ -195,7 +195,7 @@ bool handing_holds(const struct context *c, const struct local *i, kith_time now
         return false;
     const struct placement *p = local_named(c, i);
 
-    if (p && is_to_move(c, p) && !node_lives(&c->catalog, &p->row.to))
+    if (p && (!is_to_move(c, p) || !node_lives(&c->catalog, &p->row.to)))
         return false; /* give() refuses a slot that has run since */
     *ret_until_us = i->handed_until_us;
     return true;

@@ -18,7 +18,7 @@ struct place;
 
 #define HANDING_ENDS                                                                               \
     3u /* exits without ever being healthy, after which a host counts as unable to run it */
-#define HANDING_HOLD (15 * KITH_SEC)
+#define HANDING_HOLD (8 * KITH_SEC) /* four times ARRIVAL_HOLD */
 #define HANDING_OFFER                                                                              \
     (5 * KITH_SEC) /* a host for what is to leave a drained one is looked for so often */
 
@@ -34,7 +34,7 @@ bool handing_send_job(struct context *c, struct turn *t, const struct service *s
                       const struct ulid *to, const struct ulid *cause);
 /* It has not come up on this host, and is not going to. */
 bool handing_is_hopeless(const struct local *i);
-/* It is not to start now; *ret_until_us: until then at least, or until the host that fetches it is dead. */
+/* It is not to start now; *ret_until_us: until then at least, or until the move is off or its target dead. */
 bool handing_holds(const struct context *c, const struct local *i, kith_time now_us,
                    kith_time *ret_until_us);
 

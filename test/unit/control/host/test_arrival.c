@@ -97,7 +97,7 @@ static void test_it_runs_again_when_nobody_fetches_it(void **state)
     move(w, 0, to);
     world_until(w, world_running(w, "db") == 0, 5 * KITH_SEC);
     world_power_off(w, to);
-    world_until(w, world_running(w, "db") == 1, HANDING_HOLD / 3);
+    world_until(w, world_running(w, "db") == 1, HANDING_HOLD / 2);
     assert_int_equal(world_host_of(w, "db"), host);
     world_restart(w, to);
     world_until(w, is_at(w, to), 60 * KITH_SEC);
@@ -304,6 +304,22 @@ static void test_a_host_that_leaves_places_nothing_on_itself(void **state)
     world_free(w);
 }
 
+/* The target's word that the move is off may be lost. */
+static void test_it_runs_again_as_soon_as_the_move_is_off(void **state)
+{
+    (void)state;
+    unsigned host;
+    struct world *w = with_db(DATA_KIND_STATE, &host);
+    unsigned to = (host + 1) % 3;
+
+    move(w, host, to);
+    world_until(w, world_running(w, "db") == 0, 5 * KITH_SEC);
+    w->nodes[host].cut_from[to] = w->nodes[to].cut_from[host] = true;
+    move(w, host, host);
+    world_until(w, world_running_on(w, host, "db") == 1, KITH_SEC);
+    world_free(w);
+}
+
 static void test_no_move_to_a_drained_host(void **state)
 {
     (void)state;
@@ -383,6 +399,7 @@ int main(void)
         cmocka_unit_test(test_a_drained_host_is_empty_and_used_again),
         cmocka_unit_test(test_drains_in_a_chain_leave_one_copy),
         cmocka_unit_test(test_a_host_that_leaves_places_nothing_on_itself),
+        cmocka_unit_test(test_it_runs_again_as_soon_as_the_move_is_off),
         cmocka_unit_test(test_no_move_to_a_drained_host),
         cmocka_unit_test(test_data_that_a_move_sets_aside_are_listed),
         cmocka_unit_test(test_a_host_that_missed_a_move_does_not_undo_it),
