@@ -147,6 +147,7 @@ static bool may_be_granted(const struct locals *locals, const struct turn *t, co
     struct arena mem = {0};
     struct job_row row = claims_read(t->state, &i->service, &mem);
     struct local *other;
+    uint32_t later = 0;
     bool latest = true;
 
     for (uint32_t k = 0; k < row.runs_n; k++)
@@ -154,9 +155,9 @@ static bool may_be_granted(const struct locals *locals, const struct turn *t, co
     arena_deinit(&mem);
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
-        latest = latest && !(other->run_ms > i->run_ms && ulid_equal(&other->service, &i->service));
+        later += other->run_ms > i->run_ms && ulid_equal(&other->service, &i->service);
     }
-    return latest;
+    return latest && later < RUN_HERE_KEPT;
 }
 
 bool run_here_is_witness(const struct locals *locals, const struct context *c, const struct turn *t,
