@@ -232,10 +232,11 @@ static void execute_start(struct site *s, const struct effect_start *e, kith_tim
 static void execute_move(struct site *s, const struct effect_move_data *e, kith_time now_us)
 {
     uint32_t from = 0;
-    if (e->pass == DATA_PASS_REMOVE) {
+    /* A pass takes an earlier copy out of the slot's directory, as lineage_reuse() does. */
+    if (e->pass != DATA_PASS_PROBE && e->pass != DATA_PASS_GIVE_UP)
         sim_folders_remove(s->w->folders, s->index, e);
+    if (e->pass == DATA_PASS_REMOVE)
         return;
-    }
     const struct ulid *source = e->pass == DATA_PASS_PROBE ? &s->node : &e->from;
 
     while (from < s->w->sites_n && !ulid_equal(&s->w->sites[from]->node, source))

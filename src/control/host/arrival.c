@@ -143,6 +143,7 @@ static void step(struct context *c, struct turn *t, struct arrival *a)
         break;
     case ARRIVAL_GIVE:
         a->next_us = t->now_us + ARRIVAL_ASK;
+        a->may_be_given = true;
         ask(c, t, a, HAND_STEP_GIVE);
         break;
     }
@@ -189,6 +190,8 @@ static void take_new(struct arrivals *all, struct context *c, struct turn *t)
 
         if (a && !a->over)
             continue;
+        bool may_be_given = a && a->may_be_given;
+
         if (!a) {
             all->items = mem_grow(all->items, all->count + 1, sizeof(*all->items));
             a = &all->items[all->count++];
@@ -202,6 +205,7 @@ static void take_new(struct arrivals *all, struct context *c, struct turn *t)
             .successor = turn_ulid(t),
             .data = ulid_is_zero(&is.lineage) ? p->row.instance : is.lineage,
             .pause_us = ARRIVAL_PAUSE,
+            .may_be_given = may_be_given,
         };
     }
 }
@@ -258,8 +262,13 @@ static void look_for_left_over(struct arrivals *all, struct context *c, struct t
             continue;
         }
         all->items = mem_grow(all->items, all->count + 1, sizeof(*all->items));
-        all->items[all->count++] = (struct arrival){
-            .service = p->service, .slot = p->slot, .data = found[k], .over = true};
+        all->items[all->count++] =
+            (struct arrival){.service = p->service,
+                             .slot = p->slot,
+                             .data = found[k],
+                             .job = catalog_get(&c->catalog, &p->service)->job,
+                             .may_be_given = true,
+                             .over = true};
     }
     arena_deinit(&mem);
 }
@@ -282,7 +291,25 @@ static bool give_up(struct context *c, struct turn *t, struct arrival *a, const 
     if (s && s->known && service_spec(&c->catalog, s))
         bring(c, t, a, DATA_PASS_GIVE_UP);
     a->over = true;
+    a->next_us = t->now_us;
     return true;
+}
+
+/* Returns when to ask again. A slot without an instance has no host to ask. */
+static kith_time ask_whether_given(struct context *c, struct turn *t, struct arrival *a,
+                                   const struct placement *p)
+{
+    struct ulid holder = hold_of(&c->catalog, p).node;
+
+    if (!node_lives(&c->catalog, &holder) || (!a->job && ulid_is_zero(&p->row.node)))
+        return KITH_NEVER;
+    if (t->now_us >= a->next_us) {
+        a->source = holder;
+        a->instance = a->job ? a->data : p->row.instance;
+        a->next_us = t->now_us + ARRIVAL_HOLD;
+        ask(c, t, a, HAND_STEP_GO_ON);
+    }
+    return a->next_us;
 }
 
 static void drop(struct arrivals *all, uint32_t k)
@@ -311,6 +338,10 @@ kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, str
         if (a->over) {
             if (!is_useless(c, p) || folders_are_used(locals, &a->service, &a->slot))
                 continue;
+            if (p && a->may_be_given) {
+                at_us = kith_time_min(at_us, ask_whether_given(c, t, a, p));
+                continue;
+            }
             folders_leave(c, t, &a->data);
             drop(all, k);
             continue;
@@ -319,6 +350,10 @@ kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, str
         if (!node_lives(&c->catalog, &a->source) ||
             folders_are_used(locals, &a->service, &a->slot)) {
             begin_again(a, t->now_us);
+            continue;
+        }
+        if (a->may_be_given && a->step == ARRIVAL_PROBE) {
+            at_us = kith_time_min(at_us, ask_whether_given(c, t, a, p));
             continue;
         }
         step(c, t, a);
@@ -371,10 +406,12 @@ void arrivals_handed(struct arrivals *all, struct context *c, struct turn *t,
         for (uint32_t k = 0; k < all->count; k++) {
             struct arrival *a = &all->items[k];
 
-            if (a->over || !ulid_equal(&a->instance, &answer.instance) ||
-                !ulid_equal(&a->source, &in->who.id))
+            if (!ulid_equal(&a->instance, &answer.instance) || !ulid_equal(&a->source, &in->who.id))
                 continue;
-            if (a->step == ARRIVAL_END && answer.ended) {
+            if (a->over || a->step == ARRIVAL_PROBE) {
+                if (answer.step == HAND_STEP_GO_ON && !answer.given)
+                    a->may_be_given = false;
+            } else if (a->step == ARRIVAL_END && answer.ended) {
                 a->step = ARRIVAL_LAST;
                 a->started_ms = answer.started_ms;
                 a->next_us = t->now_us + ARRIVAL_HOLD;

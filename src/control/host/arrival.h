@@ -14,7 +14,10 @@
  * told how far it is by the row of the data (folders.h).
  *
  * When the slot is to be elsewhere after all, or the daemon was restarted meanwhile, what was brought is left over. It
- * goes once the slot is well at another host: until then its host may just have given the slot away to this one.
+ * goes once the slot is well at another host.
+ *
+ * Once this host has asked for the slot, its copy may be the one that counts, whatever its rows say. So it neither
+ * removes the copy nor starts another pass until the slot's host has answered that it has not given the slot away.
  */
 #include "control/catalog/instances.h"
 #include "state/turn.h"
@@ -43,8 +46,9 @@ struct arrival {
     uint64_t bytes;     /* of the last pass */
     int64_t started_ms; /* of the one that has ended */
     kith_time next_us, pause_us;
-    bool job;  /* `instance` is the lineage, since none runs while the data move */
-    bool over; /* it is left over; then only service, slot and data are known */
+    bool job;          /* `instance` is the lineage, since none runs while the data move */
+    bool may_be_given; /* see above */
+    bool over;         /* it is left over; then only service, slot and data are known */
 };
 
 struct arrivals { /* a zeroed one is valid and empty */

@@ -276,7 +276,8 @@ static struct slot_handed hand_instance(const struct locals *locals, struct cont
     p = local_placement(c, i);
     return (struct slot_handed){.instance = i->id,
                                 .step = request->step,
-                                .given = p && ulid_equal(&p->row.instance, &request->successor),
+                                .given = p && (ulid_equal(&p->row.instance, &request->successor) ||
+                                               ulid_equal(&p->row.data_node, to)),
                                 .ended = rests(locals, t, i),
                                 .started_ms = last_start_ms(locals, i)};
 }
