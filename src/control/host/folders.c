@@ -198,9 +198,13 @@ static void drop_copy(struct context *c, struct turn *t, struct local *i)
 {
     struct arena mem = {0};
     struct data_row row = {.service = spec_folder(i->spec), .slot = slot_text(&i->slot, &mem)};
+    struct data_row held;
 
-    remove_folder(t, &i->data, &row);
-    delete_row(c, t, &i->data);
+    /* If the slot is moving back, its directory may have the latest data already (arrival.h). */
+    if (!folders_read(c, t, &i->data, &held, &mem) || !held.arrives) {
+        remove_folder(t, &i->data, &row);
+        delete_row(c, t, &i->data);
+    }
     i->data = (struct ulid){0};
     i->data_us = KITH_NEVER;
     arena_deinit(&mem);
