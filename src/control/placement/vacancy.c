@@ -192,7 +192,8 @@ static bool is_given_back(struct place *p, const struct turn *t, const struct in
     }
     if (i->given_up && placement_moves(v->former)) {
         v->why = "it was sent to another host";
-        return true;
+        /* Its data may bind it to a host that is leaving, which refuses each new instance at once. */
+        return i->state != INSTANCE_STATE_REFUSED || !is_news(p, t, v->former);
     }
     if (i->given_up) {
         v->why = "its host leaves";
