@@ -1,4 +1,5 @@
 """Programs from Debian's packages, unpacked but not installed, since they would enable a system service; from npm; from conda-forge."""
+import fcntl
 import glob
 import os
 import shutil
@@ -10,10 +11,16 @@ from cluster import ROOT, Failed, Skipped
 def fetched(packages, program):
     """The program's path below build/PACKAGE, where the packages are unpacked once."""
     folder = os.path.join(ROOT, "build", packages[0])
+    os.makedirs(folder, exist_ok=True)
+    with open(folder + ".lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # another test may be unpacking it
+        return unpacked(packages, program, folder)
+
+
+def unpacked(packages, program, folder):
     path = os.path.join(folder, program)
     if os.path.exists(path):
         return path
-    os.makedirs(folder, exist_ok=True)
     for attempt in range(2):
         done = subprocess.run(["apt-get", "download", "-q", *packages], cwd=folder, capture_output=True, text=True, check=False)
         if done.returncode == 0:

@@ -151,6 +151,8 @@ def find_and_mend(cluster, b, do):
     do("button", "Scale to 3")
     wait("api has 3", lambda: service(peer, "api")["healthy"] == 3, 60)
     do("link", "Changes")
+    # An earlier change may have the same words.
+    wait("it to be the latest change", lambda: b.run("return document.querySelector('.change a')?.innerText") == "api: from 2 to 3", 30)
     do("link", "api: from 2 to 3")
     b.sees("What followed")
     do("button", "Undo")
