@@ -4,6 +4,7 @@
 #include "sim/churn_check.h"
 #include "sim/churn_clients.h"
 #include "sim/sim_load.h"
+#include "state/votes.h"
 
 #include <stdio.h>
 
@@ -326,12 +327,14 @@ static void forget(struct churn *c, uint32_t host, kith_time now_us)
         c->forgetting = NOBODY;
 }
 
-/* The operator on the small side of a partition takes the other hosts for lost. */
+/* The operator on the small side of a partition takes the other hosts for lost. That is refused only among three
+ * or more voters. */
 static void forget_rest(struct churn *c, uint32_t host, kith_time now_us)
 {
     struct site *at = c->w->sites[host];
 
-    if (!site_works(at) || members_alive(peer_members(site_peer(at))) > 1)
+    if (!site_works(at) || members_alive(peer_members(site_peer(at))) > 1 ||
+        votes_count(peer_state(site_peer(at))) < c->w->sites_n)
         return;
     for (uint32_t i = 0; i < c->w->sites_n; i++) {
         struct ulid_text node = ulid_text(site_node(c->w->sites[i]));
