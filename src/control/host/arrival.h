@@ -14,7 +14,7 @@
  * told how far it is by the row of the data (folders.h).
  *
  * When the slot is to be elsewhere after all, or the daemon was restarted meanwhile, what was brought is left over. It
- * goes once the slot is well at another host.
+ * is removed once the slot is healthy on another host.
  *
  * Once this host has asked for the slot, its copy may be the one that counts, whatever its rows say. So it neither
  * removes the copy nor starts another pass until the slot's host has answered that it has not given the slot away.
