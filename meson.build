@@ -70,7 +70,7 @@ endif
 # Libraries. A folder names only those that the table of docs/architecture.md allows it;
 # scripts/lint/includes.py holds the same table for the headers.
 threads = dependency('threads')
-msgpack = dependency('msgpack')
+msgpack = dependency('msgpack', static: true) # Debian 13 renamed the shared library, and one package is for 12 and 13
 sodium = dependency('libsodium')
 lmdb = dependency('lmdb')
 fyaml = dependency('libfyaml')
@@ -111,7 +111,7 @@ folders = [
     'os', 'store', 'spec', 'view', 'query',                                   # layer 5
     'peer', 'runtime', 'compose',                                             # layer 6
     'daemon', 'sim', 'client', 'profiler',                                    # layer 7
-    'http', 'api/dns',                                                        # layer 8
+    'http', 'api/dns', 'remote',                                              # layer 8
     'api/consul', 'api/v1', 'api/ui',                                         # layer 9
 ]
 foreach folder : folders

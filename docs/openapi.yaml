@@ -1995,6 +1995,243 @@ paths:
       security:
       - token: []
       - consul: []
+  /images:
+    get:
+      operationId: images
+      tags: [services]
+      summary: The images that live hosts have or that services name.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  required: [image, digest, bytes, kept, services, copies, hosts]
+                  properties:
+                    image: {type: string}
+                    digest: {type: string, description: empty if it is not pinned}
+                    bytes: {type: integer, description: 'of its unpacked layers, shared ones too'}
+                    kept: {type: boolean, description: a prune leaves it}
+                    services: {type: array, items: {type: string}, description: the first 64 that are to run it}
+                    copies: {type: integer, description: how many live hosts have it}
+                    hosts: {type: array, items: {type: string}, description: the first 64 of them}
+        default: {$ref: '#/components/responses/Error'}
+  /images/prune:
+    post:
+      operationId: imagesPrune
+      tags: [services]
+      summary: Every live host removes its unused images. The response does not wait for that.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /certs:
+    get:
+      operationId: certs
+      tags: [services]
+      summary: The certificate of each ingress name.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  required: [name, service, state, source, issuer, expires, next_attempt, message]
+                  properties:
+                    name: {type: string}
+                    service: {type: string}
+                    state: {type: string, enum: ['off', pending, ordering, valid, failing, expired]}
+                    source: {type: string, description: 'http, dns or secret:NAME'}
+                    issuer: {type: string}
+                    expires: {type: [string, 'null'], format: date-time}
+                    next_attempt: {type: [string, 'null'], format: date-time}
+                    message: {type: string, description: 'what is wrong, and the remedy'}
+        default: {$ref: '#/components/responses/Error'}
+  /certs/retry:
+    post:
+      operationId: certsRetry
+      tags: [services]
+      summary: Try again now for a name, or for all names that are failing.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                name: {type: string}
+                force: {type: boolean}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /https:
+    get:
+      operationId: https
+      tags: [services]
+      summary: The settings of automatic HTTPS.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [enabled, email, directory, provider, zones]
+                properties:
+                  enabled: {type: boolean}
+                  email: {type: string}
+                  directory: {type: string}
+                  provider: {type: string}
+                  zones: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: httpsEnable
+      tags: [services]
+      summary: Accept a CA's terms, and order a certificate for each ingress name.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                accept_terms: {type: boolean}
+                email: {type: string}
+                directory: {type: string, description: "default: Let's Encrypt"}
+                ca_certificates: {type: string, description: PEM}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+    delete:
+      operationId: httpsDisable
+      tags: [services]
+      summary: Stop ordering certificates, and discard the account key.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /https/dns:
+    post:
+      operationId: httpsDns
+      tags: [services]
+      summary: Replace the settings of the DNS challenge. An empty object removes them.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                provider: {type: string}
+                variables: {type: object, additionalProperties: {type: string}}
+                secrets: {type: object, additionalProperties: {type: string}, description: the name of a secret for each variable}
+                zones: {type: array, items: {type: string}}
+                resolvers: {type: array, items: {type: string}}
+                skips_check: {type: boolean}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /ingress:
+    get:
+      operationId: ingress
+      tags: [services]
+      summary: Which hosts accept requests from outside, and which proxies they trust.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [hosts, selected, http_port, https_port, trusted_proxies, problems]
+                properties:
+                  hosts: {type: array, items: {type: string}}
+                  selected: {type: array, items: {type: string}, description: the live hosts that the setting selects}
+                  http_port: {type: integer}
+                  https_port: {type: integer}
+                  trusted_proxies: {type: array, items: {type: string}}
+                  problems: {type: array, items: {type: string}, description: why hosts cannot listen}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: ingressSet
+      tags: [services]
+      summary: Change the ingress settings. A field that is absent keeps its value.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                hosts: {type: array, items: {type: string}, description: 'all, none, host names or TAG=VALUE'}
+                http_port: {type: integer}
+                https_port: {type: integer}
+                trusted_proxies: {type: array, items: {type: string}, description: 'addresses and CIDR ranges, or none'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /residency:
     get:
       operationId: residency
@@ -3807,6 +4044,7 @@ components:
         id: {$ref: '#/components/schemas/Ulid'}
         name: {type: string}
         addr: {type: string}
+        architecture: {type: string, description: 'as images name it: amd64, arm64; empty for an earlier release'}
         state:
           type: string
           enum: [alive, suspect, restarting, dead, left, unknown]
@@ -3971,6 +4209,8 @@ components:
           - {$ref: '#/components/schemas/Ulid'}
           - {type: 'null'}
         coordinator_name: {type: string}
+        image: {type: string, description: empty if it is no container}
+        digest: {type: string, description: of its image; empty if that is not pinned}
         version: {oneOf: [{$ref: '#/components/schemas/Ulid'}, {type: 'null'}], description: the last command that changed it}
         spec_id:
           oneOf:
@@ -4052,6 +4292,8 @@ components:
               id: {$ref: '#/components/schemas/Ulid'}
               at: {type: string, format: date-time}
               runs: {type: boolean, description: it is the one that is to run}
+              image: {type: string}
+              digest: {type: string}
               state:
                 type: string
                 enum: [open, good, bad]

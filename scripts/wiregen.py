@@ -55,7 +55,9 @@ RULED = "service_spec"
 RULED_AS_A_WHOLE = {"pair"}
 RULES = {
     "change": ("live", "restart", "conditional"),
-    "needs": ("none", "host", "secret", "publish", "subscribe", "stream", "function", "volume", "conditional"),
+    "needs": ("none", "host", "host_user", "host_image", "host_capability", "host_score", "host_limit", "host_url",
+              "host_address", "secret", "publish", "subscribe", "stream", "function", "volume", "network", "stack", "see",
+              "service", "share", "all_services", "ingress", "port"),
     "names": ("nothing", "service", "service_or_tag", "variables", "host"),
 }
 
@@ -119,7 +121,7 @@ class Field:
         for key, values in RULES.items():
             if self.rules[key] not in values:
                 raise Bad(f"{self.where}: {key} is one of {', '.join(values)}, not {self.rules[key]!r}")
-        if self.rules["names"] == "host" and self.rules["needs"] not in ("host", "conditional"):
+        if self.rules["names"] == "host" and not self.rules["needs"].startswith("host"):
             raise Bad(f"{self.where}: it names something on the host, so it needs the permission host")
 
     def names_within(self):

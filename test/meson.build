@@ -83,6 +83,20 @@ if fuzz
         )
     endforeach
     alias_target('fuzz', fuzz_exes)
+else
+    replay_exes = []
+    foreach name, deps : fuzz_targets
+        replay_exes += executable(
+            'replay-' + name,
+            ['fuzz/fuzz_@0@.c'.format(name), 'fuzz/replay.c'],
+            include_directories: [kith_inc, test_inc],
+            implicit_include_directories: false,
+            c_args: test_args,
+            dependencies: deps,
+            build_by_default: false,
+        )
+    endforeach
+    alias_target('replays', replay_exes)
 endif
 
 subdir('bench')
@@ -115,6 +129,17 @@ executable(
     implicit_include_directories: false,
     c_args: test_args,
     dependencies: [kith_mesh_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_base_dep],
+    build_by_default: not fuzz,
+)
+
+# The configurations of containers, for test/cluster/test_generated_configs.py.
+executable(
+    'config-writer',
+    'cluster/config_writer.c',
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: [kith_control_dep, kith_spec_dep, kith_runtime_dep, kith_network_dep, kith_os_dep, kith_base_dep, jansson],
     build_by_default: not fuzz,
 )
 

@@ -84,6 +84,7 @@ run: {exec: [/usr/bin/python3, %(worker)s, "${addr}", "${port.http}", "${slot}",
 ports: {http: auto}
 check: {tcp: http}
 mesh: http
+shed_load: true
 ---
 service: user
 run: {exec: [/bin/sleep, "100000"]}

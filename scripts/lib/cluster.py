@@ -273,7 +273,10 @@ class Cluster:
             names = services or list(found)
             return found and all(n in found and found[n]["healthy"] == found[n]["count"] for n in names)
 
-        wait("all services are healthy", look, seconds)
+        try:
+            wait("all services are healthy", look, seconds)
+        except Failed as e:
+            raise Failed("%s\n%s%s" % (e, peer.kith("services", check=False), peer.kith("instances", check=False))) from e
 
     def stop_hard(self):
         """Ends whatever still runs, without asking it."""

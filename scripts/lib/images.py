@@ -96,7 +96,8 @@ def write_image(folder: str, tag: str, layers: list[bytes], config: dict[str, An
 class Registry:
     """Debian's docker-registry, on one loopback address."""
 
-    def __init__(self, folder: str, addr: str) -> None:
+    def __init__(self, folder: str, addr: str, htpasswd: str = "") -> None:
+        """With `htpasswd`, the path of such a file, every request needs a login."""
         self.addr = addr
         self.folder = os.path.join(folder, "registry")
         self.log = os.path.join(folder, "registry.log")
@@ -105,6 +106,8 @@ class Registry:
         config = os.path.join(folder, "registry.yml")
         with open(config, "w", encoding="utf-8") as f:
             f.write("version: 0.1\nstorage: {filesystem: {rootdirectory: %s}}\nhttp: {addr: '%s'}\n" % (self.folder, addr))
+            if htpasswd:
+                f.write("auth: {htpasswd: {realm: test, path: %s}}\n" % htpasswd)
         with open(self.log, "wb") as out:
             self.process = subprocess.Popen([program, "serve", config], stdin=subprocess.DEVNULL, stdout=out, stderr=out)
         atexit.register(self.stop)
@@ -114,11 +117,14 @@ class Registry:
         try:
             with urllib.request.urlopen("http://%s/v2/" % self.addr, timeout=2) as answer:
                 return bool(answer.status == 200)
+        except urllib.error.HTTPError as e:
+            return e.code == 401
         except OSError:
             return False
 
-    def push(self, layout: str, tag: str, name: str) -> None:
-        done = subprocess.run(["skopeo", "copy", "-q", "--dest-tls-verify=false", "oci:%s:%s" % (layout, tag),
+    def push(self, layout: str, tag: str, name: str, login: str = "") -> None:
+        flags = ["--dest-creds", login] if login else []
+        done = subprocess.run(["skopeo", "copy", "-q", "--dest-tls-verify=false", *flags, "oci:%s:%s" % (layout, tag),
                                "docker://%s/%s" % (self.addr, name)], capture_output=True, text=True, check=False, timeout=60)
         if done.returncode:
             raise Failed("skopeo copy: " + done.stderr)

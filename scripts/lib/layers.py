@@ -16,7 +16,7 @@ LAYERS = {
     "os": 5, "store": 5, "spec": 5, "view": 5, "query": 5,
     "peer": 6, "runtime": 6, "compose": 6,
     "daemon": 7, "sim": 7, "client": 7, "profiler": 7,
-    "http": 8, "api/dns": 8, "runner": 8, "image": 8,
+    "http": 8, "api/dns": 8, "runner": 8, "image": 8, "remote": 8,
     "api/consul": 9, "api/v1": 9, "api/ui": 9,
     "cmd": 10,
 }
@@ -35,7 +35,7 @@ PART_OF = {
 PARTS = {
     "gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
     "control": ["catalog", "common", "audit", "secrets", "stacks", "endpoints", "placement", "network", "flags", "alerts",
-                "host", "kv", "storage", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
+                "host", "kv", "https", "storage", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.

@@ -13,6 +13,7 @@ import time
 
 from cluster import Failed, Skipped
 
+CACHE = os.environ.get("KITH_IMAGES") or os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "kith")
 SIZE_MIB = 3072
 MEMORY_MIB = 1536
 BOOT_S = 900  # emulated, on a machine with other work

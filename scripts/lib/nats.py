@@ -54,6 +54,12 @@ def server_program(folder: str) -> str:
     return there
 
 
+def monitor_url(peer: Any, server: dict[str, Any]) -> str:
+    """The secret URL that the monitor's pages are below, of an instance of kith-nats."""
+    path = peer.kith("exec", server["id"], "cat", "monitor.conf").split('"')[1]
+    return "http://%s:%d%s" % (server["addr"], server["ports"]["http"], path)
+
+
 def is_acknowledgement(payload: bytes) -> bool:
     """Of a stream. Version 2.10 calls a message a duplicate, with the number 0, while its first copy is not stored yet."""
     says = json.loads(payload) if payload else {}

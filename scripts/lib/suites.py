@@ -205,7 +205,7 @@ def suite_cluster(build):
 
 
 def suite_long(build):
-    total = run_program("build the release", ["scripts/build", "kith-sim"])
+    total = run_program("build the release", ["scripts/build", "kith-sim", "kithd", "kith", "kith-run", "replays"])
     total.add(test_programs("test/cluster", build, 2, "long_*", 2 * PATIENCE))
     total.add(test_programs("test/sim", build, 2, "long_*", 2 * PATIENCE))
     return total

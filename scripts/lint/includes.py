@@ -11,16 +11,16 @@ import layers
 # Libraries whose headers a folder may include, beyond libc. Every folder may use the ordered tree and the hash table.
 EVERYWHERE = {"uthash", "bsd"}
 LIBRARIES = {
-    "wire": {"msgpack"}, "balance": {"stdatomic"},
+    "base": {"arpa"}, "wire": {"msgpack"}, "balance": {"stdatomic"},
     "pki": {"sodium", "arpa"}, "auth": {"sodium", "arpa"}, "audit": {"sodium"}, "state": {"sodium"}, "metrics/forecast": {"math"},
     "jsonschema": {"jansson", "pcre2"},
     "gossip": {"zstd"}, "bus/rpc": {"jansson"},
     "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"},
     "compose": {"yaml", "jansson"},
-    "daemon": {"sodium", "czmq", "zmq"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
+    "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
     "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium", "zstd"},
-    "api/consul": {"jansson"}, "api/v1": {"jansson"},
+    "remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
     "cmd": {"czmq", "zmq", "sodium", "gnutls", "lmdb", "libfyaml", "jansson", "curl", "systemd"},
 }
 # Folders that a layer below would allow, and the design does not: the machine never reads the store.

@@ -19,6 +19,7 @@ import functions
 import includes
 import openapi
 import pages
+import permissions
 import protocol
 import scripts
 import static
@@ -328,6 +329,13 @@ def command_that_ignores_errors(root):
     path = plant(root, "scripts/x", "#!/bin/sh\necho scripts/x\n")
     os.chmod(path, 0o755)
     only(commands.check(root), "scripts/x", "set -eu")
+
+
+@case
+def table_of_permissions_not_current(_root):
+    page, proto = layers.read(layers.ROOT, permissions.PAGE), os.path.join(layers.ROOT, "proto")
+    assert permissions.check(page, proto) == []
+    assert len(permissions.check(page.replace("| `priority` |", "| `count` |"), proto)) == 1
 
 
 @case

@@ -108,6 +108,12 @@ void access_explain(struct buf *out, const struct authority_subject *who,
         buf_str(out, who->roles_n ? ": no rule of its roles covers that" : ": it has no role");
         return;
     }
+    /* A rule on service:* covers all stacks too, but widening it is not what the caller needs. */
+    if (!verdict->allowed && verdict->rule.may != ACCESS_RIGHT_DENY &&
+        need->on.kind == OBJECT_KIND_STACK && verdict->rule.on.kind == OBJECT_KIND_SERVICE) {
+        buf_str(out, ": its roles need a rule for that stack");
+        return;
+    }
     buf_printf(out, ": the role " BYTES_FMT " says ", BYTES_ARG(verdict->role));
     access_print_rule(out, &verdict->rule);
 }

@@ -351,6 +351,7 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_PORTS:
     case WIRE_GET_VOLUMES:
     case WIRE_GET_BLOB:
+    case WIRE_GET_PUSHED:
     case WIRE_GET_JOBS:
     case WIRE_GET_SESSIONS:
     case WIRE_GET_HISTORY:
@@ -359,6 +360,10 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_ALERTS:
     case WIRE_GET_BRIDGES:
     case WIRE_GET_RESIDENCY:
+    case WIRE_GET_INGRESS:
+    case WIRE_GET_CERTIFICATES:
+    case WIRE_GET_HTTPS:
+    case WIRE_GET_IMAGES:
     case WIRE_GET_REALMS:
     case WIRE_GET_SECRETS:
     case WIRE_GET_STACKS:
@@ -375,7 +380,7 @@ static bool is_question(enum wire_kind kind)
     }
 }
 
-/* Logs, who may do what, and questions. */
+/* Logs, images, who may do what, and questions. */
 static enum authority_verb verb_of_rest(enum wire_kind kind)
 {
     switch (kind) {
@@ -385,6 +390,17 @@ static enum authority_verb verb_of_rest(enum wire_kind kind)
     case WIRE_GET_AUDIT_HEADS:
     case WIRE_GET_AUDIT_SETTINGS:
         return AUTHORITY_LOGS;
+    case WIRE_RESOLVE_IMAGES:
+    case WIRE_PRUNE_IMAGES:
+    case WIRE_PUSH_IMAGE:
+    case WIRE_PUT_LAYER:
+    case WIRE_UNTAG_IMAGE:
+        return AUTHORITY_APPLY;
+    case WIRE_ENABLE_HTTPS:
+    case WIRE_DISABLE_HTTPS:
+    case WIRE_PUT_HTTPS_DNS:
+    case WIRE_RETRY_CERTIFICATES:
+        return AUTHORITY_APPLY;
     case WIRE_PUT_ROLES:
     case WIRE_DROP_ROLE:
     case WIRE_PUT_TOKEN:
@@ -411,13 +427,13 @@ static enum authority_verb verb_of(enum wire_kind kind)
     case WIRE_SUBMIT_BATCH:
     case WIRE_CHANGE_VOLUME:
     case WIRE_PUT_BLOB:
-    case WIRE_RESOLVE_IMAGES:
     case WIRE_EXEC:
     case WIRE_INVITE_BRIDGE: /* what leaves the cluster, and which others are believed */
     case WIRE_JOIN_BRIDGE:
     case WIRE_END_BRIDGE:
     case WIRE_EXPORT_BRIDGE:
     case WIRE_PUT_RESIDENCY:
+    case WIRE_PUT_INGRESS:
     case WIRE_PLAN_PARCELS:
     case WIRE_CARRY_PARCEL:
     case WIRE_GET_BUS:   /* it comes with a key */

@@ -26,6 +26,7 @@ static const struct mesh meshes[] = {
     MESH(INSTANCES, instances, instances, instance_info, service, SEE, SERVICE),
     MESH(JOB_LIST, job_list, jobs, job_info, service, SEE, SERVICE),
     MESH(PORT_LIST, port_list, ports, port_info, service, SEE, SERVICE),
+    MESH(CERTIFICATE_LIST, certificate_list, certificates, certificate_info, service, SEE, SERVICE),
     MESH(DATA_LIST, data_list, data, data_info, service, SEE, SERVICE),
     MESH(VOLUME_LIST, volume_list, volumes, volume_info, owner, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, nodes, node_info, name, SEE, SERVICE),

@@ -27,6 +27,7 @@
 
 struct kith_client {
     struct buf uri;
+    struct buf name; /* for messages; empty: the uri */
     struct link *link;
     bool wait;
     struct envelope envelope; /* what all frames of ours have in common */
@@ -73,7 +74,7 @@ static struct ulid fresh_id(void)
 
 static const char *name_of(struct kith_client *c)
 {
-    return buf_cstr(&c->uri);
+    return buf_cstr(c->name.len ? &c->name : &c->uri);
 }
 
 static enum kith_client_result find_address(struct kith_client *c,
@@ -93,9 +94,9 @@ static enum kith_client_result find_address(struct kith_client *c,
 /* A socket file tells more than libzmq would. */
 static enum kith_client_result check_socket_file(struct kith_client *c)
 {
-    const char *path = address_ipc_path(name_of(c));
+    const char *path = address_ipc_path(buf_cstr(&c->uri));
 
-    if (!path || c->wait || access(path, R_OK | W_OK) == 0)
+    if (!path || path[0] == '@' /* abstract */ || c->wait || access(path, R_OK | W_OK) == 0)
         return 0;
     if (errno == EACCES)
         return failed(c, KITH_CLIENT_REFUSED,
@@ -104,7 +105,7 @@ static enum kith_client_result check_socket_file(struct kith_client *c)
                       path);
     return failed(c, KITH_CLIENT_UNREACHABLE,
                   "no kithd is running here (%s: %s): start it, or give a peer's address with -a "
-                  "or KITH_ADDR",
+                  "or KITH_ADDR; `kith setup USER@HOST` makes a cluster",
                   path, strerror(errno));
 }
 
@@ -170,7 +171,7 @@ static enum kith_client_result start_link(struct kith_client *c, bool keyed)
         keys.ring_public = c->identity.ring_public;
         keys_wipe(&pair, sizeof(pair));
     }
-    c->link = link_open(name_of(c), keyed ? &keys : NULL);
+    c->link = link_open(buf_cstr(&c->uri), keyed ? &keys : NULL);
     keys_wipe(&keys, sizeof(keys));
     return c->link ? 0
                    : failed(c, KITH_CLIENT_BAD_ADDRESS,
@@ -179,7 +180,7 @@ static enum kith_client_result start_link(struct kith_client *c, bool keyed)
 
 static enum kith_client_result unreachable(struct kith_client *c)
 {
-    if (!address_is_known(name_of(c)))
+    if (!address_is_known(buf_cstr(&c->uri)))
         return failed(
             c, KITH_CLIENT_UNREACHABLE,
             "%s: no host of that name is found from here: give an address, as `kith members` shows them",
@@ -358,7 +359,7 @@ static enum kith_client_result be_admitted(struct kith_client *c, kith_time dead
 static enum kith_client_result open_all(struct kith_client *c, const struct kith_client_options *o)
 {
     enum kith_client_result r = find_address(c, o);
-    bool local = !r && address_ipc_path(name_of(c));
+    bool local = !r && address_ipc_path(buf_cstr(&c->uri));
     bool keyed = !local && !o->insecure;
     kith_time deadline_us =
         link_now() + (o->timeout_ms ? o->timeout_ms : OPEN_TIMEOUT_MS) * KITH_MS;
@@ -405,8 +406,23 @@ static void keep_story(struct kith_client *c)
 struct kith_client *kith_client_open(const struct kith_client_options *options,
                                      enum kith_client_result *ret)
 {
+    return client_open_named(options, NULL, ret);
+}
+
+struct kith_client *client_new_failed(const char *why)
+{
     struct kith_client *c = mem_alloc(sizeof(*c));
 
+    c->why = mem_str(why);
+    return c;
+}
+
+struct kith_client *client_open_named(const struct kith_client_options *options, const char *name,
+                                      enum kith_client_result *ret)
+{
+    struct kith_client *c = mem_alloc(sizeof(*c));
+
+    buf_str(&c->name, name ? name : "");
     c->wait = options->wait;
     c->envelope = (struct envelope){.format = FRAME_FORMAT,
                                     .sender = fresh_id(),
@@ -433,6 +449,7 @@ void kith_client_close(struct kith_client *c)
         link_close(c->link);
     keys_wipe(&c->identity.seed, sizeof(c->identity.seed));
     buf_deinit(&c->uri);
+    buf_deinit(&c->name);
     buf_deinit(&c->frame);
     arena_deinit(&c->mem);
     mem_free(c->why);

@@ -5,6 +5,7 @@
  * kith_client_open() failed. Not part of libkith's public face.
  */
 #include "client/link.h"
+#include "kith/client.h"
 #include "wire/frame.h"
 
 enum client_stage {
@@ -23,7 +24,11 @@ struct client_seen {
     int frame_problem;    /* FRAME_CLUSTER, FRAME_PROTO...: what was wrong with it */
 };
 
-struct kith_client;
+/* kith_client_open(), but messages call the peer `name`, unless that is NULL. */
+struct kith_client *client_open_named(const struct kith_client_options *options, const char *name,
+                                      enum kith_client_result *ret);
+/* A handle that could not be opened, for this reason. */
+struct kith_client *client_new_failed(const char *why);
 
 struct client_seen client_seen(const struct kith_client *client);
 /* Its requests belong to this trace from now on; zero: to none. */

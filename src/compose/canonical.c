@@ -169,6 +169,8 @@ static struct tree *convert_pairs(const struct walk *w, const struct compose_key
             item->kind = TREE_TEXT;
             item->text = interpolate_lookup(w->scope, item->key);
         }
+        if (key->syntax == SYNTAX_CONTEXTS && strncmp(item->text, "service:", 8) != 0)
+            item->text = absolute(w, item->text);
     }
     return map;
 }
@@ -178,15 +180,23 @@ static struct tree *convert(const struct walk *w, const struct compose_key *key,
 static void report_unknown(const struct walk *w, const struct compose_key *parent,
                            const struct tree *item)
 {
-    const char *names[KEYS_MAX];
+    const char *names[KEYS_MAX + 1];
     size_t count = 0;
 
     for (; count < KEYS_MAX && parent->keys[count].name; count++)
         names[count] = parent->keys[count].name;
+    names[count++] = "x-kith";
     const char *near = nearest(bytes_str(item->key), names, count);
 
     compose_error(w->c, item->key_at, "unknown key \"%s\" in %s%s%s%s", item->key, parent->name,
                   near ? "; did you mean " : "", near ? near : "", near ? "?" : "");
+}
+
+/* Other extensions are ignored, and so would be the ingress name under this one. */
+static bool is_misspelt_extension(const char *key)
+{
+    return strcmp(key, "x-kith") != 0 &&
+           nearest(bytes_str(key + strlen("x-")), (const char *[]){"kith"}, 1);
 }
 
 static void convert_object(const struct walk *w, const struct compose_key *key, struct tree *map)
@@ -200,6 +210,8 @@ static void convert_object(const struct walk *w, const struct compose_key *key, 
 
         if (!sub && !compose_key_is_extension(item->key))
             report_unknown(w, key, item);
+        else if (!sub && is_misspelt_extension(item->key))
+            compose_warn(w->c, item->key_at, "%s is ignored; did you mean x-kith?", item->key);
         if (!sub || item->tag == TREE_RESET || item->kind == TREE_NULL)
             continue;
         struct tree *value = convert(w, sub, short_syntax_expand(w->c, sub, map, item));

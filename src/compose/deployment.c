@@ -1,6 +1,8 @@
 #include "compose/deployment.h"
 
+#include "compose/pull_policy.h"
 #include "wire/frame.h"
+#include "wire/image_reference.h"
 
 #define ENVELOPE_ROOM 8192 /* also for the origin, and the token of a request over HTTP */
 
@@ -14,29 +16,84 @@ static uint32_t find_image(const struct image_facts *images, uint32_t count, str
     return i;
 }
 
-/* A layout is local, so it is always read again. */
-static struct image_facts *list_images(struct translate_options *options, struct arena *mem,
+const struct bytes *compose_image_names(const struct translated *services, struct arena *mem)
+{
+    struct bytes *names = arena_array(mem, services->count + 1, sizeof(*names));
+
+    for (uint32_t i = 0; i < services->count; i++)
+        names[i] = services->specs[i].container.image;
+    return names;
+}
+
+static bool is_built(const struct translated *services, struct bytes name)
+{
+    const struct compose_build *build = services->builds;
+
+    while (build && !bytes_equal_str(name, build->image))
+        build = build->next;
+    return build != NULL;
+}
+
+static const struct image_facts *find_deployed(const struct stack_info *stack, struct bytes name)
+{
+    uint32_t at = stack ? find_image(stack->images, stack->images_n, name) : 0;
+
+    return stack && at < stack->images_n ? &stack->images[at] : NULL;
+}
+
+/* The image that service number i gets. NULL: its registry or layout is asked, or an error was reported. */
+static const struct image_facts *choose_image(struct compose_context *c,
+                                              const struct translated *services,
+                                              const struct tree *model, uint32_t i,
+                                              const struct compose_resolver *r)
+{
+    struct bytes name = services->specs[i].container.image;
+    const struct image_facts *pushed = r->pushed && r->pushed[i].digest.len ? &r->pushed[i] : NULL;
+    const struct image_facts *known = find_deployed(r->deployed, name);
+    struct pull_policy policy = pull_policy_of(model);
+    bool has_registry =
+        tree_get(model, "image") && policy.kind != PULL_NEVER && !image_reference_is_pushed(name);
+
+    if (image_reference_is_layout(name)) /* it is local, so it is always read again */
+        return NULL;
+    if (has_registry && policy.kind == PULL_REFRESH && !is_built(services, name)) {
+        bool fresh = known && !known->pushed.len && known->resolved_ms <= r->now_ms &&
+                     r->now_ms - known->resolved_ms < policy.max_age_ms;
+
+        return fresh && !r->pull ? known : NULL;
+    }
+    if (pushed)
+        return pushed;
+    if (known && (!r->pull || !has_registry || known->pushed.len))
+        return known;
+    if (!has_registry)
+        compose_error(c, model->key_at, "%s: the cluster has no image " BYTES_FMT ", and %s",
+                      model->key, BYTES_ARG(name),
+                      tree_get(model, "build")
+                          ? "it was not built: deploy without --no-build"
+                          : "no registry is asked for it: push it with `kith push`");
+    return NULL;
+}
+
+/* Of services with the same image, one that asks the registry decides. */
+static struct image_facts *list_images(struct translate_options *options, struct compose_context *c,
                                        const struct compose_project *project,
                                        const struct translated *services,
-                                       const struct stack_info *deployed, bool pull)
+                                       const struct compose_resolver *resolver)
 {
-    static const struct stack_info none;
-    const struct stack_info *stack = deployed ? deployed : &none;
     const struct tree *models = tree_get(project->model, "services");
-    struct image_facts *images = arena_array(mem, services->count, sizeof(*images));
+    struct image_facts *images = arena_array(c->mem, services->count, sizeof(*images));
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < services->count; i++) {
         struct bytes reference = services->specs[i].container.image;
-        uint32_t known = find_image(stack->images, stack->images_n, reference);
+        const struct image_facts *chosen = choose_image(c, services, models->items[i], i, resolver);
         uint32_t at = find_image(images, count, reference);
 
-        if (known == stack->images_n || pull ||
-            tree_is(models->items[i], "pull_policy", "always") ||
-            bytes_starts(reference, bytes_str("oci:")))
+        if (!chosen)
             images[at] = (struct image_facts){.reference = reference};
         else if (at == count)
-            wire_copy(mem, &image_facts_struct, &images[at], &stack->images[known]);
+            wire_copy(c->mem, &image_facts_struct, &images[at], chosen);
         count += at == count;
     }
     options->images = images;
@@ -48,13 +105,22 @@ bool compose_resolve(struct translated *services, struct compose_context *c,
                      const struct compose_project *project, struct translate_options *options,
                      const struct compose_resolver *resolver)
 {
-    struct image_facts *images =
-        list_images(options, c->mem, project, services, resolver->deployed, resolver->pull);
+    struct image_facts *images = list_images(options, c, project, services, resolver);
+    bool *asked = arena_array(c->mem, options->images_n + 1, sizeof(*asked));
 
-    if (resolver->run(resolver->arg, images, options->images_n, c->mem, &c->errors))
-        return compose_translate(services, c, project, options);
-    c->errors_n++;
-    return false;
+    if (c->errors_n)
+        return false;
+    for (uint32_t i = 0; i < options->images_n; i++)
+        asked[i] = !images[i].digest.len;
+    if (!resolver->run(resolver->arg, images, options->images_n, c->mem, &c->errors)) {
+        c->errors_n++;
+        return false;
+    }
+    for (uint32_t i = 0; i < options->images_n; i++) {
+        if (asked[i])
+            images[i].resolved_ms = resolver->now_ms;
+    }
+    return compose_translate(services, c, project, options);
 }
 
 bool compose_deployment(struct get_plan *ret, struct compose_context *c,

@@ -4,6 +4,7 @@
  * From a translated project to the request that deploys it. `kith deploy` and the HTTP API take the same steps:
  *
  *     compose_translate() without images     finds the errors that need no registry
+ *     compose_image_names()                  for the caller to look up among the pushed images
  *     compose_resolve()                      resolves the images, and translates again
  *     compose_deployment()
  */
@@ -17,12 +18,19 @@ struct compose_resolver {
                 struct buf *why);
     void *arg;
     const struct stack_info *deployed; /* NULL: there is no such stack yet */
+    /* For each service, the pushed or just built image that has its image's name; without a digest if there is none.
+     * NULL: no service has one. */
+    const struct image_facts *pushed;
+    int64_t now_ms; /* wall clock */
     bool pull;
 };
 
-/* Sets the images of *options, and replaces *services by a translation with them. A tag keeps the digest that it has in
- * the deployed stack, as `docker compose up` keeps the image that it has, unless `pull` or the service's
- * pull_policy says otherwise. False: c->errors says why. */
+/* The name of each service's image, after a translation without images. */
+const struct bytes *compose_image_names(const struct translated *services, struct arena *mem);
+
+/* Sets the images of *options, and replaces *services by a translation with them. A name stands for its pushed image.
+ * Any other tag keeps the digest that it has in the deployed stack, as `docker compose up` keeps the image that it has.
+ * `pull` and the service's pull_policy can ask the registry instead. False: c->errors says why. */
 bool compose_resolve(struct translated *services, struct compose_context *c,
                      const struct compose_project *project, struct translate_options *options,
                      const struct compose_resolver *resolver);

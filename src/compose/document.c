@@ -249,6 +249,13 @@ struct tree *tree_get(const struct tree *map, const char *key)
     return place ? *place : NULL;
 }
 
+uint32_t tree_position(const struct tree *map, const char *key)
+{
+    struct tree **place = place_of(map, key);
+
+    return place ? (uint32_t)(place - map->items) : tree_count(map);
+}
+
 struct tree *tree_find(const struct tree *map, const char *path)
 {
     char key[32];

@@ -86,6 +86,8 @@ void tree_sweep(struct tree *node);
 struct tree *tree_remove(struct tree *map, const char *key);
 
 struct tree *tree_get(const struct tree *map, const char *key);
+/* The number of the item with this key; tree_count() if there is none. */
+uint32_t tree_position(const struct tree *map, const char *key);
 /* Follows a path of keys such as "deploy.resources". */
 struct tree *tree_find(const struct tree *map, const char *path);
 /* The scalar at a path: "", false and `otherwise` if it is absent. */

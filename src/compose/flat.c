@@ -166,30 +166,13 @@ static void read_exits(struct flattening *f, const struct tree *service, struct 
 
 /* ---- volumes ---- */
 
-/* The first service before this one that mounts the named volume; NULL: none. */
-static const struct tree *first_user(const struct flattening *f, const struct tree *service,
-                                     const char *name)
-{
-    const struct tree *other, *item;
-
-    TREE_EACH (other, f->services) {
-        if (other == service)
-            break;
-        TREE_EACH (item, tree_get(other, "volumes")) {
-            if (tree_is(item, "source", name))
-                return other;
-        }
-    }
-    return NULL;
-}
-
 static void note_named_volume(struct flattening *f, const struct tree *service,
                               const struct service_spec *spec, const char *name)
 {
     const struct tree *declared = tree_get(tree_get(f->project->model, "volumes"), name);
-    const struct tree *other = first_user(f, service, name);
+    const struct tree *other = name_index_add(&f->first_users, bytes_str(name), service, f->c->mem);
 
-    if (other)
+    if (other && other != service)
         flat_note(f, service, "the volume %s is not shared with %s: each has its own directory",
                   name, other->key);
     if (spec->count > 1 || spec->every_host)
@@ -312,9 +295,11 @@ bool compose_flatten(struct flat_services *ret, struct compose_context *c,
                      uint32_t images_n)
 {
     const struct tree *services = tree_get(project->model, "services"), *service;
-    struct flattening f = {c, project, services,
-                           arena_array(c->mem, services->count, sizeof(*f.specs)),
-                           tree_new(c, TREE_MAP, services->at)};
+    struct flattening f = {.c = c,
+                           .project = project,
+                           .services = services,
+                           .specs = arena_array(c->mem, services->count, sizeof(*f.specs)),
+                           .notes = tree_new(c, TREE_MAP, services->at)};
     struct wire_error err;
 
     TREE_EACH (service, project->inactive)

@@ -6,6 +6,7 @@
  *
  * This mapping loses much that translate.h keeps. Whatever it leaves out is named in the notes.
  */
+#include "base/name_index.h"
 #include "compose/project.h"
 #include "wire/wire.h"
 
@@ -29,6 +30,8 @@ struct flattening {
     const struct tree *services;
     struct service_spec *specs; /* one for each of `services` */
     struct tree *notes;
+    struct name_index first_users; /* of each named volume: the first service that mounts it */
+    struct flat_index *index;      /* made by flat_relate() */
 };
 
 void flat_note(struct flattening *f, const struct tree *service, const char *format, ...)

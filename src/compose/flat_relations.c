@@ -4,6 +4,8 @@
  */
 #include "compose/flat.h"
 
+#include "base/ipaddr.h"
+#include "base/name_index.h"
 #include "compose/short_syntax.h"
 
 #include <ctype.h>
@@ -79,6 +81,96 @@ static void search_service(struct mentions *m, const struct tree *service, const
     search(m, tree_get(service, "environment"), name);
 }
 
+/* ---- which services may mention each other ---- */
+
+/* Numbers of services, ascending. */
+struct numbers {
+    struct number *first, *last;
+    uint32_t count;
+};
+
+struct number {
+    struct number *next;
+    uint32_t value;
+};
+
+/* Only services that contain the first word of a name are searched for it, and not all pairs of services. */
+struct flat_index {
+    struct name_index words;    /* of struct numbers: the services that contain the word */
+    struct numbers *candidates; /* of each service: those that it may mention */
+};
+
+static void add_number(struct numbers *list, uint32_t value, struct arena *mem)
+{
+    if (list->last && list->last->value == value)
+        return;
+    struct number *number = arena_alloc(mem, sizeof(*number));
+
+    number->value = value;
+    *(list->last ? &list->last->next : &list->first) = number;
+    list->last = number;
+    list->count++;
+}
+
+static struct bytes first_word(const char *text)
+{
+    size_t len = 0;
+
+    while (*text && !is_word_part(*text))
+        text++;
+    while (is_word_part(text[len]))
+        len++;
+    return bytes_of(text, len);
+}
+
+static void index_words(struct flat_index *index, const char *text, uint32_t service,
+                        struct arena *mem)
+{
+    for (struct bytes word; (word = first_word(text)).len > 0;
+         text = (const char *)word.data + word.len) {
+        struct numbers *list = (struct numbers *)(uintptr_t)name_index_find(&index->words, word);
+
+        if (!list) {
+            list = arena_alloc(mem, sizeof(*list));
+            (void)name_index_add(&index->words, word, list, mem);
+        }
+        add_number(list, service, mem);
+    }
+}
+
+static const struct number *may_mention(const struct flat_index *index, const char *name)
+{
+    const struct numbers *list = name_index_find(&index->words, first_word(name));
+
+    return list ? list->first : NULL;
+}
+
+static struct flat_index *index_services(const struct tree *services, struct arena *mem)
+{
+    static const char *const searched[] = {"entrypoint", "command", "environment"};
+    struct flat_index *index = arena_alloc(mem, sizeof(*index));
+    const struct tree *service, *item;
+
+    index->candidates = arena_array(mem, services->count, sizeof(*index->candidates));
+    TREE_EACH (service, services) {
+        for (size_t k = 0; k < sizeof(searched) / sizeof(*searched); k++) {
+            TREE_EACH (item, tree_get(service, searched[k]))
+                index_words(index, item->text, service_i, mem);
+        }
+        TREE_EACH (item, tree_get(service, "depends_on"))
+            index_words(index, item->key, service_i, mem);
+    }
+    TREE_EACH (service, services) {
+        const char *names[] = {service->key, tree_text(service, "container_name")};
+
+        for (size_t k = 0; k < sizeof(names) / sizeof(*names); k++) {
+            for (const struct number *n = may_mention(index, names[k]); n; n = n->next)
+                add_number(&index->candidates[n->value], service_i, mem);
+        }
+    }
+    return index;
+}
+
 /* ---- ports ---- */
 
 static void add_port(struct flattening *f, struct service_spec *spec, struct port_spec *ports,
@@ -127,8 +219,7 @@ static struct port_spec published_as(struct flattening *f, const struct tree *se
     if (*address && strcmp(address, "0.0.0.0") != 0)
         flat_note(f, service, "port %u answers at all addresses of its host, not at %s alone",
                   port.port ? port.port : inside,
-                  strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0 ? "the loopback"
-                                                                                  : address);
+                  ipaddr_is_localhost(bytes_str(address)) ? "the loopback" : address);
     return port;
 }
 
@@ -153,9 +244,9 @@ static void find_ports(struct flattening *f, const struct tree *service, struct 
     const struct tree *item;
 
     spec->ports = ports;
-    TREE_EACH (item, f->services) {
-        if (item != service)
-            search_service(&reached, item, service->key);
+    for (const struct number *n = may_mention(f->index, service->key); n; n = n->next) {
+        if (f->services->items[n->value] != service)
+            search_service(&reached, f->services->items[n->value], service->key);
     }
     TREE_EACH (item, tree_get(service, "ports"))
         add_port(f, spec, ports, (uint16_t)tree_int(item, "target", 0),
@@ -200,10 +291,11 @@ static void find_relations(struct flattening *f, const struct tree *service,
     struct arena *mem = f->c->mem;
     const struct tree *extra = tree_get(service, "extra_hosts"),
                       *links = tree_get(service, "links"), *item, *link;
-    struct bytes *needs = arena_array(mem, f->services->count, sizeof(*needs));
-    struct bytes *wants = arena_array(mem, f->services->count, sizeof(*wants));
-    struct pair *hosts = arena_array(
-        mem, tree_count(extra) + tree_count(links) + 2 * f->services->count, sizeof(*hosts));
+    const struct numbers *others = &f->index->candidates[spec - f->specs];
+    struct bytes *needs = arena_array(mem, others->count, sizeof(*needs));
+    struct bytes *wants = arena_array(mem, others->count, sizeof(*wants));
+    struct pair *hosts =
+        arena_array(mem, tree_count(extra) + tree_count(links) + 2 * others->count, sizeof(*hosts));
 
     TREE_EACH (item, extra) {
         const char *address = strchr(item->text, '=') + 1;
@@ -211,8 +303,9 @@ static void find_relations(struct flattening *f, const struct tree *service,
         add_host(spec, hosts, arena_str(mem, bytes_of(item->text, strcspn(item->text, "="))),
                  strcmp(address, "host-gateway") == 0 ? "${addr}" : address);
     }
-    TREE_EACH (item, f->services) {
-        struct bytes name = f->specs[item_i].name;
+    for (const struct number *n = others->first; n; n = n->next) {
+        item = f->services->items[n->value];
+        struct bytes name = f->specs[n->value].name;
         bool needed = tree_get(tree_get(service, "depends_on"), item->key) != NULL;
         bool by_alias = uses(service, item, tree_text(item, "container_name"));
 
@@ -238,6 +331,8 @@ static void find_relations(struct flattening *f, const struct tree *service,
 
 void flat_relate(struct flattening *f, uint32_t i, const struct image_facts *image)
 {
+    if (!f->index)
+        f->index = index_services(f->services, f->c->mem);
     find_ports(f, f->services->items[i], &f->specs[i], image);
     find_relations(f, f->services->items[i], &f->specs[i]);
 }

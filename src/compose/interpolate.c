@@ -1,5 +1,6 @@
 #include "compose/interpolate.h"
 
+#include "base/mem.h"
 #include "wire/text.h"
 
 #include <ctype.h>
@@ -9,6 +10,8 @@ struct expansion {
     struct compose_context *c;
     const struct compose_scope *scope;
     struct compose_at at;
+    const char *text;
+    uint32_t *closes; /* by the offset behind a {: that of its }, or the length of the text */
     struct buf out;
 };
 
@@ -32,18 +35,33 @@ static const char *name_end(const char *p, const char *end)
     return p;
 }
 
-/* `p` is behind an opening brace. Unbalanced braces in a default end at the last closing one, so no text is scanned
- * twice at one depth. */
-static const char *closing_brace(const char *p, const char *end)
+/* Sets x->closes in one pass, so that nested substitutions do not scan their text again. */
+static void match_braces(struct expansion *x, size_t len)
 {
-    const char *last = NULL;
+    uint32_t open =
+        0; /* the offset behind the innermost open brace, whose entry holds that of the next outer one */
 
-    for (size_t open = 1; p < end && open; p++) {
-        open += *p == '{';
-        open -= *p == '}';
-        last = *p == '}' ? p : last;
+    x->closes = mem_alloc((len + 1) * sizeof(*x->closes));
+    for (uint32_t i = 0; i <= len; i++) {
+        if (x->text[i] == '{') {
+            x->closes[i + 1] = open;
+            open = i + 1;
+        }
+        for (bool ends = x->text[i] == '}'; open && (ends || i == len); ends = false) {
+            uint32_t outer = x->closes[open];
+
+            x->closes[open] = i;
+            open = outer;
+        }
     }
-    return last;
+}
+
+/* `p` is behind an opening brace. Unbalanced braces in a default end at the last closing one. */
+static const char *closing_brace(const struct expansion *x, const char *p, const char *end)
+{
+    const char *close = x->text + x->closes[p - x->text];
+
+    return close < end ? close : memrchr(p, '}', (size_t)(end - p));
 }
 
 static bool put_value(struct expansion *x, const char *name, const char *value)
@@ -95,7 +113,8 @@ static bool expand_braced(struct expansion *x, const char *p, const char *end, u
 static bool expand(struct expansion *x, const char *p, const char *end, uint32_t depth)
 {
     if (depth > COMPOSE_MAX_DEPTH) {
-        compose_error(x->c, x->at, "substitutions are nested too deeply");
+        compose_error(x->c, x->at, "substitutions are nested too deeply: the limit is %u levels",
+                      COMPOSE_MAX_DEPTH);
         return false;
     }
     while (p < end) {
@@ -107,7 +126,7 @@ static bool expand(struct expansion *x, const char *p, const char *end, uint32_t
             if (!put_value(x, name, interpolate_lookup(x->scope, name)))
                 return false;
         } else if (*p == '$' && stop < end && *stop == '{') {
-            stop = closing_brace(p + 2, end);
+            stop = closing_brace(x, p + 2, end);
             if (!stop)
                 compose_error(x->c, x->at, "${ without }: write $$ for a dollar sign");
             if (!stop || !expand_braced(x, p + 2, stop, depth))
@@ -125,14 +144,16 @@ static bool expand(struct expansion *x, const char *p, const char *end, uint32_t
 const char *interpolate_text(struct compose_context *c, const struct compose_scope *scope,
                              const char *text, struct compose_at at)
 {
-    struct expansion x = {.c = c, .scope = scope, .at = at};
+    struct expansion x = {.c = c, .scope = scope, .at = at, .text = text};
 
     if (!strchr(text, '$'))
         return text;
+    match_braces(&x, strlen(text));
     bool done = expand(&x, text, text + strlen(text), 0);
 
     text = done ? arena_str(c->mem, buf_bytes(&x.out)) : "";
     buf_deinit(&x.out);
+    mem_free(x.closes);
     return text;
 }
 

@@ -31,9 +31,21 @@ static const struct compose_key ulimit[] = {
     {0},
 };
 
+#define SECRET_MOUNT "set it in the Dockerfile, with `RUN --mount=type=secret`"
+#define NO_ATTESTATIONS "hosts get only the image's layers and settings"
+
+static const struct compose_key build_secret[] = {
+    {KEY("source", TEXT), .required = true},
+    {KEY("target", TEXT)},
+    {KEY("uid", TEXT), NO_EFFECT(SECRET_MOUNT)},
+    {KEY("gid", TEXT), NO_EFFECT(SECRET_MOUNT)},
+    {KEY("mode", MODE), NO_EFFECT(SECRET_MOUNT)},
+    {0},
+};
+
 static const struct compose_key build[] = {
     {KEY("context", PATH)},
-    {KEY("additional_contexts", LABELS)},
+    {KEY("additional_contexts", LABELS), .syntax = SYNTAX_CONTEXTS, .note = "directories, URLs and `docker-image://NAME`"},
     {KEY("args", ENVIRONMENT)},
     {KEY("cache_from", TEXTS)},
     {KEY("cache_to", TEXTS)},
@@ -41,20 +53,20 @@ static const struct compose_key build[] = {
     {KEY("dockerfile_inline", TEXT)},
     {KEY("entitlements", TEXTS)},
     {KEY("extra_hosts", TEXTS), .syntax = SYNTAX_HOSTS},
-    {KEY("isolation", TEXT)},
+    {KEY("isolation", TEXT), NO_EFFECT(WINDOWS_ONLY)},
     {KEY("labels", LABELS)},
     {KEY("network", TEXT)},
     {KEY("no_cache", BOOL)},
     {KEY("no_cache_filter", TEXTS)},
-    {KEY("platforms", TEXTS)},
-    {KEY("privileged", BOOL)},
-    {KEY("provenance", TEXT)},
+    {KEY("platforms", TEXTS), .note = "only one is built: the hosts' own, if it is listed"},
+    {KEY("privileged", BOOL), REFUSED("use `entitlements: [security.insecure]`")},
+    {KEY("provenance", TEXT), NO_EFFECT(NO_ATTESTATIONS)},
     {KEY("pull", BOOL)},
-    {KEY("sbom", TEXT)},
-    {SUB("secrets", OBJECTS, file_use), .syntax = SYNTAX_FIRST_KEY},
+    {KEY("sbom", TEXT), NO_EFFECT(NO_ATTESTATIONS)},
+    {SUB("secrets", OBJECTS, build_secret), .syntax = SYNTAX_FIRST_KEY},
     {KEY("shm_size", BYTES)},
     {KEY("ssh", ANY)},
-    {KEY("tags", TEXTS)},
+    {KEY("tags", TEXTS), .note = "in the local builder only"},
     {KEY("target", TEXT)},
     {SUB("ulimits", NAMED, ulimit), .syntax = SYNTAX_ULIMIT},
     {0},
@@ -99,11 +111,11 @@ static const struct compose_key resources[] = {
 };
 
 static const struct compose_key update_config[] = {
-    {KEY("parallelism", INT), .keep_zero = true, NO_EFFECT("Kith updates one instance at a time")},
+    {KEY("parallelism", INT), .keep_zero = true},
     {KEY("delay", DURATION), NO_EFFECT("the next instance is updated when the last one is healthy")},
     {KEY("failure_action", TEXT), .choices = "continue, pause, rollback",
      .note = "`rollback` is the default; the others turn automatic rollback off"},
-    {KEY("monitor", DURATION), .note = "how long an instance without a health check has to stay up"},
+    {KEY("monitor", DURATION), .note = "how long an instance without a health check has to stay up; 1s by default"},
     {KEY("max_failure_ratio", FLOAT), REFUSED("Kith stops an update at the first failure")},
     {KEY("order", TEXT), .choices = "start-first, stop-first"},
     {0},
@@ -254,7 +266,7 @@ static const struct compose_key service[] = {
     {KEY("attach", BOOL), .keep_zero = true, NO_EFFECT("a deploy does not attach to output")},
     {KEY("blkio_config", ANY), REFUSED("Kith does not limit block I/O")},
     {SUB("build", OBJECT, build), .syntax = SYNTAX_FIRST_KEY,
-     REFUSED("Kith does not build images; build and push the image, and name it with `image`")},
+     .note = "by the local docker, podman or buildah; a key that this builder lacks is refused"},
     {KEY("cap_add", TEXTS)},
     {KEY("cap_drop", TEXTS)},
     {KEY("cgroup", TEXT), .choices = "host, private", .note = "`private`"},
@@ -320,8 +332,8 @@ static const struct compose_key service[] = {
     {KEY("privileged", BOOL)},
     {KEY("profiles", TEXTS)},
     {KEY("provider", ANY), REFUSED(NO_PLUGINS)},
-    {KEY("pull_policy", TEXT), .note = "`always` resolves the tag at every deploy; otherwise only `--pull` does"},
-    {KEY("pull_refresh_after", TEXT), NO_EFFECT("use `kith deploy --pull`")},
+    {KEY("pull_policy", TEXT), .note = "`missing`, `if_not_present`, `never`, `build`, `always`, `daily`, `weekly`, `every_DURATION` or `refresh`"},
+    {KEY("pull_refresh_after", TEXT), .note = "with `pull_policy: refresh`"},
     {KEY("read_only", BOOL)},
     {KEY("restart", TEXT)},
     {KEY("runtime", TEXT), .note = "`runc`"},

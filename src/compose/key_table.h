@@ -34,6 +34,7 @@ enum compose_syntax {
     SYNTAX_DEVICE,
     SYNTAX_EXTERNAL,
     SYNTAX_GPUS,
+    SYNTAX_CONTEXTS,
     SYNTAX_COUNT,
     SYNTAX_HOSTS,
     SYNTAX_NAMES,

@@ -3,6 +3,7 @@ compose_deps = [kith_spec_dep, jansson, libyaml]
 kith_compose = static_library(
     'kith_compose',
     files(
+        'builds.c',
         'canonical.c',
         'deployment.c',
         'dotenv.c',
@@ -16,6 +17,7 @@ kith_compose = static_library(
         'origin.c',
         'parse.c',
         'project.c',
+        'pull_policy.c',
         'scalars.c',
         'short_syntax.c',
         'standalone.c',

@@ -6,12 +6,17 @@
 #include <string.h>
 #include <yaml.h>
 
+/* libyaml looks at every open bracket for each token, so their depth costs its square. The deepest key of the Compose
+ * specification has 9 levels in JSON. */
+#define BRACKETS_MAX 12u
+
 struct parser {
     struct compose_context *c;
     const struct compose_source *source;
     yaml_parser_t yaml;
     yaml_event_t event;
     struct tree *anchors; /* each a list with its node; empty while the node is being read */
+    uint32_t brackets;    /* that are open */
     bool failed;
 };
 
@@ -121,7 +126,8 @@ static struct tree *read_alias(struct parser *p, struct compose_at at, uint32_t 
     if (!anchor->count)
         return fail(p, at, "an anchor contains its own alias *", name);
     if (depth + height_of(anchor->items[0]) > COMPOSE_MAX_DEPTH)
-        return fail(p, at, "values are nested too deeply by the alias *", name);
+        return fail(p, at, "values are nested too deeply (the limit is 64 levels) by the alias *",
+                    name);
     return tree_copy(p->c, anchor->items[0]);
 }
 
@@ -196,15 +202,27 @@ static void properties_of(const yaml_event_t *e, const char **ret_anchor, const 
     }
 }
 
+static bool opens_bracket(const yaml_event_t *e)
+{
+    return e->type == YAML_SEQUENCE_START_EVENT
+               ? e->data.sequence_start.style == YAML_FLOW_SEQUENCE_STYLE
+               : e->type == YAML_MAPPING_START_EVENT &&
+                     e->data.mapping_start.style == YAML_FLOW_MAPPING_STYLE;
+}
+
 static struct tree *read_node(struct parser *p, uint32_t depth)
 {
     struct compose_at at = position(p, p->event.start_mark);
     const char *name, *tag_name;
     enum tree_tag tag = TREE_MERGE;
     struct tree *anchor = NULL;
+    bool bracket = opens_bracket(&p->event);
 
+    if (bracket && p->brackets == BRACKETS_MAX)
+        return fail(p, at, "values in [ ] or { } are nested too deeply: the limit is 12 levels",
+                    "");
     if (depth > COMPOSE_MAX_DEPTH)
-        return fail(p, at, "values are nested too deeply", "");
+        return fail(p, at, "values are nested too deeply: the limit is 64 levels", "");
     if (p->event.type == YAML_ALIAS_EVENT)
         return read_alias(p, at, depth);
     properties_of(&p->event, &name, &tag_name);
@@ -217,10 +235,12 @@ static struct tree *read_node(struct parser *p, uint32_t depth)
     if (name)
         anchor = tree_set(p->c, p->anchors, arena_str(p->c->mem, bytes_str(name)),
                           tree_new(p->c, TREE_LIST, at));
+    p->brackets += bracket;
     struct tree *node = p->event.type == YAML_SCALAR_EVENT           ? read_scalar(p, at)
                         : p->event.type == YAML_SEQUENCE_START_EVENT ? read_list(p, at, depth)
                                                                      : read_map(p, at, depth);
 
+    p->brackets -= bracket;
     if (node)
         node->tag = tag;
     if (node && anchor)

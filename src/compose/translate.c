@@ -4,12 +4,13 @@
 #include "compose/key_table.h"
 #include "spec/service_keys.h"
 #include "wire/container_rules.h"
+#include "wire/image_reference.h"
 
 #include <string.h>
 
 /* ---- shared ---- */
 
-static bool is_ignored(const struct translation *t, const char *key)
+bool translation_is_ignored(const struct translation *t, const char *key)
 {
     for (uint32_t i = 0; i < t->options->ignore.count; i++) {
         const char *ignored = t->options->ignore.items[i];
@@ -30,7 +31,7 @@ void translation_refuse(struct translation *t, const struct tree *node, const ch
     va_start(args, format);
     buf_vprintf(&why, format, args);
     va_end(args);
-    if (is_ignored(t, key))
+    if (translation_is_ignored(t, key))
         translation_note(t, "%s is ignored: %s", key, buf_cstr(&why));
     else
         compose_error(
@@ -60,13 +61,10 @@ struct bytes translation_full_name(const struct translation *t, const char *serv
 
 struct service_spec *translation_spec_of(const struct translation *t, const char *service)
 {
-    const struct tree *item;
+    const struct tree *services = tree_get(t->project->model, "services");
+    uint32_t position = tree_position(services, service);
 
-    TREE_EACH (item, tree_get(t->project->model, "services")) {
-        if (strcmp(item->key, service) == 0)
-            return &t->result->specs[item_i];
-    }
-    return NULL;
+    return position < tree_count(services) ? &t->result->specs[position] : NULL;
 }
 
 const struct bytes *translation_texts(struct arena *mem, const struct tree *list, uint32_t *ret_n)
@@ -182,7 +180,9 @@ static void translate_image(struct translation *t)
     struct container_spec *container = &t->spec->container;
 
     container->image = bytes_str(tree_text(t->service, "image"));
-    if (!container->image.len && (is_ignored(t, "build") || !tree_get(t->service, "build")))
+    translate_build(t);
+    if (!container->image.len &&
+        (translation_is_ignored(t, "build") || !tree_get(t->service, "build")))
         compose_error(t->c, t->service->key_at, "%s: it has no image: add `image: NAME`",
                       t->service->key);
     t->image = NULL;
@@ -190,8 +190,13 @@ static void translate_image(struct translation *t)
         if (bytes_equal(t->options->images[i].reference, container->image))
             t->image = &t->options->images[i];
     }
-    if (t->image)
+    if (t->image) {
         container->digest = t->image->digest;
+        if (t->image->pushed.len)
+            container->image = t->image->pushed;
+        image_reference_set_platforms(container, t->image->platforms, t->image->platforms_n,
+                                      t->mem);
+    }
     if (t->image && platform && !has_platform(t->image, platform->text))
         translation_refuse(t, platform, "platform", "the image does not exist for %s",
                            platform->text);
@@ -267,7 +272,8 @@ static void check_relations(struct translation *t, const struct tree *services)
             struct service_spec *other = translation_spec_of(t, item->key);
 
             if (other && t->options->images && tree_is(item, "condition", "service_healthy") &&
-                other->check.kind == CHECK_KIND_NONE)
+                other->check.kind == CHECK_KIND_NONE &&
+                !bytes_equal_str(other->container.digest, COMPOSE_UNBUILT))
                 compose_error(t->c, item->key_at,
                               "%s waits for %s to be healthy, but neither the file nor its image "
                               "gives it a healthcheck",

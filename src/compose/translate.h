@@ -6,7 +6,7 @@
  * Nothing is dropped silently. A key or value that cannot be honoured is an error, unless `ignore` names the key. Keys
  * without effect are listed in the notes. key_table.h has the status of every key.
  */
-#include "compose/project.h"
+#include "compose/builds.h"
 #include "wire/wire.h"
 
 struct translate_options {
@@ -16,7 +16,11 @@ struct translate_options {
     /* The images of the services. With NULL they are not merged in, which still finds nearly all errors. */
     const struct image_facts *images;
     uint32_t images_n;
+    enum compose_building building;
 };
+
+/* The digest that a dry run gives to an image that has never been built. */
+#define COMPOSE_UNBUILT "sha256:0000000000000000000000000000000000000000000000000000000000000000"
 
 /* A mount whose contents, or whose seed, the caller has to pack from a local path. */
 struct local_mount {
@@ -31,6 +35,8 @@ struct translated {
     struct bundle *bundles;     /* one for each */
     uint32_t count;
     struct local_mount *local;
+    struct compose_build
+        *builds; /* for the caller to do, one for each image, in the order of the file */
     const struct tree *notes; /* a map whose keys are lines for the plan */
 };
 

@@ -75,7 +75,7 @@ void translate_extension(struct translation *t)
 
     tree_put(t->c, document, "service", TREE_TEXT, arena_str(t->mem, t->spec->name));
     tree_put(t->c, tree_ensure(t->c, document, "run", TREE_MAP), "image", TREE_TEXT,
-             tree_text(t->service, "image"));
+             arena_str(t->mem, t->spec->container.image));
     const struct yaml_node *yaml = to_yaml(t->mem, document);
 
     spec_errors_init(&errors, "", (struct bytes){0}, t->mem);

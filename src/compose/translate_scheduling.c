@@ -150,10 +150,14 @@ static void translate_update(struct translation *t, const struct tree *update)
     if (tree_get(update, "order"))
         t->spec->order = tree_is(update, "order", "start-first") ? UPDATE_ORDER_START_FIRST
                                                                  : UPDATE_ORDER_STOP_FIRST;
-    if (t->spec->order == UPDATE_ORDER_START_FIRST && t->spec->count > 1)
-        translation_note(
-            t,
-            "`order: start-first` applies to one replica; several are replaced one at a time, each stopped first");
+    if (tree_get(update, "parallelism")) {
+        int64_t n = tree_int(update, "parallelism", 1);
+
+        t->spec->parallelism = n < 1 || n > SERVICE_FILE_MAX_COUNT
+                                   ? SERVICE_FILE_MAX_COUNT /* all */
+                               : n == 1 ? 0
+                                        : (uint32_t)n;
+    }
     if (tree_get(update, "failure_action") && !tree_is(update, "failure_action", "rollback"))
         t->spec->rollback_ms = UINT32_MAX;
     else if (startup_ms > ROLLBACK_MS) /* its health check allows it longer to start */

@@ -19,6 +19,8 @@ struct translation {
     const struct image_facts *image; /* NULL: not known yet */
 };
 
+/* Whether --ignore names this key, or one above it. */
+bool translation_is_ignored(const struct translation *t, const char *key);
 /* Reports that `node`, the value of `key`, cannot be honoured: an error, or a note if the key is ignored. */
 void translation_refuse(struct translation *t, const struct tree *node, const char *key,
                         const char *format, ...) __attribute__((format(printf, 4, 5), nonnull(4)));
@@ -34,6 +36,8 @@ const struct bytes *translation_texts(struct arena *mem, const struct tree *list
 /* The duration at a path in milliseconds, rounded up; `otherwise` if it is absent. */
 uint32_t translation_ms(const struct tree *map, const char *path, uint32_t otherwise);
 
+/* `build` and pull_policy, once the container has the name of its `image`. */
+void translate_build(struct translation *t);
 /* Environment, arguments, health check and stop signal. */
 void translate_process(struct translation *t);
 /* Replicas, resources, restart policy, placement, updates and dependencies. */

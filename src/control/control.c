@@ -1,5 +1,6 @@
 #include "control/control.h"
 #include "control/endpoints/orphaned_registrations.h"
+#include "control/host/draining.h"
 
 #include "base/mem.h"
 #include "control/access/access_requests.h"
@@ -57,6 +58,7 @@ void control_free(struct control *c)
     maintenance_deinit(&c->endpoints.maintenance);
     forwardings_deinit(&c->store.handovers);
     check_asks_deinit(&c->check_asks);
+    why_output_deinit(&c->why_waits);
     control_keys_deinit(&c->store.keys);
     keyfeed_deinit(&c->store.keyfeed);
     proposer_deinit(&c->store.keeper);
@@ -74,6 +76,7 @@ void control_free(struct control *c)
     app_figures_deinit(&c->figures.apps);
     mesh_told_deinit(&c->mesh);
     mesh_trust_deinit(&c->mesh_trust);
+    https_deinit(&c->https);
     network_deinit(&c->network);
     lookups_deinit(&c->endpoints.lookups);
     context_deinit(&c->context);
@@ -155,9 +158,18 @@ static void load_rows(struct control *c, struct turn *t)
 
 static void look_at_mesh(struct control *c, struct turn *t)
 {
+    ingress_look(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
+    https_listen(&c->https, &c->context, t, c->endpoints.lookups.ingress);
     mesh_use_look(&c->endpoints, &c->context, &c->locals, t->now_us);
     mesh_trust_look(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
                     mesh_told_works(&c->mesh));
+}
+
+void control_remember(struct control *c, const struct ulid *self)
+{
+    const struct member *m = members_get(c->context.catalog.members, self);
+
+    c->ingress.upgraded = m && m->row && m->row->feature < FEATURE_INGRESS;
 }
 
 void control_start(struct control *c, struct turn *t, const struct event_start *start)
@@ -184,12 +196,12 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     mesh_trust_start(&c->mesh_trust, start);
     sealing_start(&c->sealing, x, t, start);
     bridges_start(&c->bridges, start);
-    c->endpoints.lookups.ingress = start->ingress;
     door_start(c, t);
     audit_start(x->audit, t, start);
     app_token_start(x, start);
     context_place(x, t);
     load_rows(c, t);
+    ingress_start(&c->ingress, x, start->ingress);
     network_start(&c->network, x, t, start);
     storage_load(x, t);
     registrar_move(&c->endpoints, x, t);
@@ -331,6 +343,7 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
     else if (is_ours(row->table))
         take(c, t, row);
     network_row_changed(&c->network, &c->context, row);
+    https_row(&c->https, &c->context, t, row);
 }
 
 void control_claimed(struct control *c, struct turn *t, const struct event_claimed *e)
@@ -385,11 +398,17 @@ void control_checked(struct control *c, struct turn *t, const struct event_check
         }
         return;
     }
+    struct event_checked redacted = *e;
+
+    if (i) {
+        redacted.text = checking_redact(i, e, &t->out->mem);
+        listening_result(&c->locals, x, t, i, e);
+    }
     if (!i) {
         x->dirty = true;
         if (checkrun_checked(&c->endpoints, x, t, e))
             return;
-    } else if (checking_result(x, t, i, e)) {
+    } else if (draining_counted(x, t, i, e) || checking_result(x, t, i, &redacted)) {
         x->dirty = true;
     } else { /* as most are: what would be decided is what was */
         i->at_us = kith_time_min(i->at_us, lifecycle_deadline(i));
@@ -398,7 +417,7 @@ void control_checked(struct control *c, struct turn *t, const struct event_check
     }
     if (c->check_asks.count > 0)
         x->dirty = true;
-    check_now_checked(&c->locals, &c->check_asks, t, e);
+    check_now_checked(&c->locals, &c->check_asks, t, &redacted);
 }
 
 void control_sized(struct control *c, struct turn *t, const struct event_sized *e)
@@ -445,7 +464,7 @@ void control_sample(struct control *c, struct turn *t)
     alerts_look(&c->alerts, &c->context, t);
     look_at_mesh(c, t);
     mesh_trials_look(&c->context, t, &c->mesh.status);
-    trial_called(&c->context, t, &c->mesh.status);
+    trial_called(&c->place, &c->context, t, &c->mesh.status);
     flag_reports_look(&c->flag_reports, &c->context, t);
     flag_trials_look(&c->context, t);
     look_at_disks(c, t);
@@ -485,6 +504,7 @@ void control_leave(struct control *c, struct turn *t)
     if (!c->context.leaving)
         c->context.leaving_us = t->now_us;
     c->context.leaving = true;
+    ingress_look(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
     c->context.dirty = true;
 }
 

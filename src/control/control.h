@@ -15,6 +15,8 @@ void control_free(struct control *c);
 
 /* EVENT_START: after the state is loaded; adopts found instances, starts what this host last ran. */
 void control_start(struct control *c, struct turn *t, const struct event_start *start);
+/* Before that, while the stored member row of this host still describes its previous run. */
+void control_remember(struct control *c, const struct ulid *self);
 /* The door (access/authorize.h), before any part sees a frame. False: it is refused, and answered. Else *in is the
  * request that is to be done, and says who asks; it borrows from control until the next call. */
 bool control_admit(struct control *c, struct turn *t, struct incoming *in);

@@ -12,12 +12,14 @@
 #include "control/common/context.h"
 #include "control/control.h"
 #include "control/endpoints/endpoint_set.h"
+#include "control/endpoints/ingress.h"
 #include "control/federation/bridges.h"
 #include "control/flags/flag_reports.h"
 #include "control/healing/healing.h"
 #include "control/host/arrival.h"
 #include "control/host/local.h"
 #include "control/host/mesh_trust.h"
+#include "control/https/https.h"
 #include "control/kv/key_store.h"
 #include "control/network/network.h"
 #include "control/placement/balance.h"
@@ -29,6 +31,7 @@
 #include "control/requests/figures.h"
 #include "control/requests/logs.h"
 #include "control/requests/mesh_report.h"
+#include "control/requests/why_output.h"
 #include "control/scaling/scaling.h"
 #include "control/secrets/sealing.h"
 #include "control/storage/storage.h"
@@ -52,7 +55,10 @@ struct control {
     struct network network;
     struct sealing sealing;
     struct mesh_told mesh;
+    struct ingress ingress;
+    struct https https;
     struct check_asks check_asks; /* who waits for checks that were asked for */
+    struct why_waits why_waits;
     struct backups backups;
     struct alerts alerts;
     struct bridges bridges;

@@ -2,7 +2,7 @@
 #include "control/control_internal.h"
 
 /* More than there are; checked below. */
-#define COUNTERS_MAX 26
+#define COUNTERS_MAX 29
 
 static void count(struct info *info, struct counter *counters, const char *name, int64_t value)
 {
@@ -39,10 +39,15 @@ void control_counters(const struct control *c, struct info *ret, struct arena *m
 
     count(ret, all, "keys.voters", votes.known);
     count(ret, all, "keys.voters_there", votes.waits ? 0 : votes.alive);
+    if (c->https.used) {
+        count(ret, all, "https.certificates", c->https.totals.valid);
+        count(ret, all, "https.failing", c->https.totals.failing);
+        count(ret, all, "https.first_expiry_seconds", c->https.totals.first_expiry_ms / 1000);
+    }
 #define CONTROL_COUNT_SHOWN(field, name) count(ret, all, name, (int64_t)c->context.counts.field);
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN
 #define CONTROL_COUNT_ONE(field, name) +1
-    _Static_assert(11 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
+    _Static_assert(14 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
 #undef CONTROL_COUNT_ONE
 }

@@ -16,7 +16,9 @@ void control_log_read(struct control *c, struct turn *t, const struct event_log_
 
 void control_acted(struct control *c, struct turn *t, const struct event *e)
 {
-    if (e->kind == EVENT_MENDED)
+    if (e->kind == EVENT_ACME)
+        https_answered(&c->https, &c->context, t, &e->acme);
+    else if (e->kind == EVENT_MENDED)
         healing_mended(c, t, &e->mended);
     else
         receivers_answered(&c->alerts.receivers, &c->alerts.rules, &c->context, t, &e->notified);

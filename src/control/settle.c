@@ -66,7 +66,9 @@ static bool decide(struct control *c, struct turn *t)
         due(x, arrivals_settle(&c->arrivals, &c->locals, x, t));
         due(x, claiming_settle(&c->store, &c->locals, x, t));
         due(x, lease_expiry_settle(&c->store, x, t));
+        due(x, https_settle(&c->https, &c->store, x, t));
         due(x, reads_settle(&c->reads, t));
+        due(x, why_output_settle(&c->why_waits, t));
         due(x, sealing_settle(&c->sealing, x, t));
         due(x, check_now_settle(&c->locals, &c->check_asks, x, t));
         due(x, registrations_settle(&c->endpoints, x, t));

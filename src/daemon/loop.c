@@ -1,4 +1,5 @@
 #include "daemon/loop.h"
+#include "daemon/acme/acme_actor.h"
 #include "daemon/actor_message.h"
 #include "daemon/alerts/alert_sender.h"
 #include "daemon/archivist.h"
@@ -28,9 +29,9 @@ struct loop {
     struct host_sampler sampler;
     kith_time sampled_us;
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
-        mesh_item, network_item, archivist_item;
+        mesh_item, network_item, acme_item, archivist_item;
     struct gossip_figures gossip;
-    zactor_t *streams, *alerts, *mesh, *network,
+    zactor_t *streams, *alerts, *mesh, *network, *acme,
         *archivist; /* NULL: there was nothing for it yet */
     struct ulid self, boot;
     kith_time due_us;   /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
@@ -108,6 +109,27 @@ static void give_network(struct loop *l, const struct effect *e)
     if (l->network == NULL)
         l->network = wait_for(l, &l->network_item, network_actor_new(l->parts->network));
     give(l->network, &l->network_item, e);
+}
+
+static void start_acme(struct loop *l)
+{
+    if (l->acme == NULL)
+        l->acme = wait_for(l, &l->acme_item, acme_actor_new(l->parts->data));
+}
+
+/* These have a thread from their first use on. */
+static void give_on_demand(struct loop *l, const struct effect *e)
+{
+    if (e->kind == EFFECT_ACME) {
+        start_acme(l);
+        give(l->acme, &l->acme_item, e);
+    } else if (e->kind == EFFECT_AUDIT) {
+        give_archivist(l, e);
+    } else if (e->kind == EFFECT_NETWORK) {
+        give_network(l, e);
+    } else {
+        notify(l, e);
+    }
 }
 
 static void start_mesh(struct loop *l)
@@ -189,6 +211,14 @@ static void give_writer(struct loop *l, const struct effect *e)
     arena_deinit(&mem);
 }
 
+static void give_recorder(struct loop *l, const struct effect *e, kith_time now_us)
+{
+    if (e->kind == EFFECT_FIGURES)
+        give_figures(l, e, now_us);
+    else
+        give(l->parts->recorder, &l->recorder, e);
+}
+
 static void execute(struct loop *l, const struct effect *e, kith_time now_us)
 {
     switch (e->kind) {
@@ -226,25 +256,22 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
         give(l->parts->procs, &l->procs, e);
         break;
     case EFFECT_FIGURES:
-        give_figures(l, e, now_us);
-        break;
     case EFFECT_READ_HISTORY:
-        give(l->parts->recorder, &l->recorder, e);
+        give_recorder(l, e, now_us);
         break;
+    case EFFECT_ACME:
     case EFFECT_AUDIT:
-        give_archivist(l, e);
-        break;
+    case EFFECT_NETWORK:
     case EFFECT_NOTIFY:
     case EFFECT_MEND:
-        notify(l, e);
+        give_on_demand(l, e);
         break;
     case EFFECT_LOOKUP:
     case EFFECT_MESH_TRUST:
     case EFFECT_MESH_RELAY:
+    case EFFECT_INGRESS:
+    case EFFECT_CERTIFICATES:
         tell_lookup(l, e);
-        break;
-    case EFFECT_NETWORK:
-        give_network(l, e);
         break;
     case EFFECT_KEYS:
         give_keys(l, e);
@@ -483,6 +510,7 @@ static void turn(struct loop *l)
     take_reports(l, l->alerts, &l->alerts_item);
     take_reports(l, l->mesh, &l->mesh_item);
     take_reports(l, l->network, &l->network_item);
+    take_reports(l, l->acme, &l->acme_item);
     take_reports(l, l->archivist, &l->archivist_item);
     if (pollset_ready(&l->signal) != 0)
         take_signals(l);
@@ -519,6 +547,7 @@ static void wait_for_none(struct loop *l)
     pollset_remove(&l->alerts_item);
     pollset_remove(&l->mesh_item);
     pollset_remove(&l->network_item);
+    pollset_remove(&l->acme_item);
     pollset_remove(&l->archivist_item);
 }
 
@@ -535,6 +564,8 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     wait_for_all(&l);
     if (mesh_actor_was_here(parts->mesh->data))
         start_mesh(&l);
+    if (acme_actor_has_files(parts->data))
+        start_acme(&l);
     step(&l, &event);
     notify_ready(parts->notify);
     arena_deinit(parts->loaded);
@@ -544,6 +575,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     wait_for_none(&l);
     mail_stop(&l.streams);
     mail_stop(&l.alerts);
+    mail_stop(&l.acme);
     mail_stop(&l.archivist);
     if (!l.stays && l.exit_code != LOOP_AGAIN) {
         mesh_actor_leave(l.mesh);

@@ -1,6 +1,7 @@
 #include "http/access_log.h"
 
 #include "base/mem.h"
+#include "http/session.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -79,16 +80,22 @@ static void begin_anew(struct access_log *l)
     buf_deinit(&other);
 }
 
-/* Without the values of tokens. */
+static bool is_secret(const char *parameter)
+{
+    static const char token[] = "token=", key[] = SESSION_KEY_PARAMETER "=";
+
+    return strncmp(parameter, token, sizeof(token) - 1) == 0 ||
+           strncmp(parameter, key, sizeof(key) - 1) == 0;
+}
+
+/* Without the values of tokens and session keys. */
 static void add_target(struct buf *out, const char *target)
 {
-    static const char token[] = "token=";
-
     for (const char *at = target; *at; at++) {
         bool named = at > target && (at[-1] == '?' || at[-1] == '&');
 
-        if (named && strncmp(at, token, sizeof(token) - 1) == 0) {
-            buf_str(out, "token=-");
+        if (named && is_secret(at)) {
+            buf_printf(out, "%.*s=-", (int)strcspn(at, "="), at);
             at += strcspn(at, "&") - 1;
         } else if (*at <= ' ' || *at >= 0x7f || *at == '"' || *at == '\\') {
             buf_printf(out, "%%%02X", (unsigned char)*at);

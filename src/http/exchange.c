@@ -87,8 +87,9 @@ static void finish(struct exchange *x)
     if (!x->tagged || x->state != EXCHANGE_READY || a->status != 200 ||
         (x->method != METHOD_GET && x->match.route->effect != ROUTE_READS))
         return;
+    /* A browser asks with the tag that it got before it signed in as somebody who sees other things. */
     if (!a->tag)
-        a->tag = a->about && !a->fleeting ? a->index : hash_of(buf_bytes(&a->body));
+        a->tag = a->about && !a->fleeting && !a->filtered ? a->index : hash_of(buf_bytes(&a->body));
     if (!is_known(x->known, a->tag))
         return;
     a->status = 304;
@@ -172,7 +173,8 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
     x->tagged = x->target.segments_n > 0 && (bytes_equal_str(x->target.segments[0], "api") ||
                                              bytes_equal_str(x->target.segments[0], "ui"));
     if (r == TARGET_LONG) {
-        answer_error(x, 414, "too_long", "the path or its query is too long");
+        answer_error(x, 414, "too_long",
+                     "a path with its query has at most 8 KiB, 16 segments and 32 parameters");
         return;
     }
     if (r != 0) {

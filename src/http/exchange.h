@@ -160,6 +160,7 @@ struct exchange {
     bool consul;                 /* below /v1: errors as Consul's */
     bool tagged;                 /* below /api and /ui: its answers have an ETag */
     struct bytes session;        /* of a browser that has signed in (session.h); empty: none */
+    struct bytes session_key;    /* from its header; empty: none */
     struct bytes stranger;   /* Host: a name that this server does not answer to; empty: it does */
     struct bytes known;      /* If-None-Match; empty: none */
     struct bytes last_event; /* Last-Event-ID; empty: none */

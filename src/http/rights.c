@@ -50,7 +50,11 @@ static void by_token(struct exchange *x, struct bytes token)
  * good is as none. */
 static void by_session(struct exchange *x)
 {
-    if (x->from_page || x->stranger.len)
+    struct bytes key =
+        x->session_key.len ? x->session_key : target_get(&x->target, SESSION_KEY_PARAMETER);
+
+    if (x->from_page || x->stranger.len || !x->hub->token.len ||
+        !session_has_key(x->session, key, x->hub->token))
         return;
     if (session_holds(x->session, x->hub->token, clock_wall_us()))
         x->as = EXCHANGE_OWNER;
@@ -296,9 +300,16 @@ bool rights_pass_route(struct exchange *x)
            rights_need(x, need.may, need.on);
 }
 
+/* These responses include the output of checks if the client may read it. Without a token, a client is a viewer. */
+static bool asks_as_viewer(const struct exchange *x)
+{
+    return x->as == EXCHANGE_GUEST && x->hub->token.len &&
+           (x->ask == WIRE_GET_WHY || x->ask == WIRE_GET_HEALTH);
+}
+
 bool rights_wrap(const struct exchange *x, struct buf *out)
 {
-    bool by_roles = goes_by_roles(x) && x->match.route->effect != ROUTE_OPEN;
+    bool by_roles = (goes_by_roles(x) || asks_as_viewer(x)) && x->match.route->effect != ROUTE_OPEN;
     char client[INET6_ADDRSTRLEN];
 
     if (!by_roles && x->match.route->effect == ROUTE_READS)

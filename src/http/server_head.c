@@ -34,6 +34,7 @@ enum named {
     CONTENT_LENGTH,
     CONSUL_TOKEN,
     FETCH_SITE,
+    SESSION_KEY,
     TRACEPARENT,
     TRANSFER_ENCODING,
     NAMED,
@@ -57,6 +58,7 @@ static const struct {
     [CONTENT_LENGTH] = NAME(MHD_HTTP_HEADER_CONTENT_LENGTH),
     [CONSUL_TOKEN] = NAME("X-Consul-Token"),
     [FETCH_SITE] = NAME("Sec-Fetch-Site"),
+    [SESSION_KEY] = NAME(SESSION_KEY_HEADER),
     [TRACEPARENT] = NAME("traceparent"),
     [TRANSFER_ENCODING] = NAME(MHD_HTTP_HEADER_TRANSFER_ENCODING),
 };
@@ -193,6 +195,7 @@ void server_read_head(struct visit *v, const char *method, const char *version)
     if (h.times[TRACEPARENT] == 1)
         v->x.trace = traceparent_id(bytes_str(h.said[TRACEPARENT]));
     v->x.session = session(v, &h);
+    v->x.session_key = kept(v, h.said[SESSION_KEY]);
     v->x.secure =
         MHD_get_connection_info(v->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
     v->x.from_page = is_from_page(&h);

@@ -14,6 +14,24 @@ void session_name(char ret[SESSION_NAME_SIZE], const struct ulid *self)
     snprintf(ret, SESSION_NAME_SIZE, "kith-%s", ulid_text(self).s);
 }
 
+/* In constant time. */
+static bool is_same(struct bytes a, struct bytes b)
+{
+    unsigned differ = 0;
+
+    if (a.len != b.len)
+        return false;
+    for (size_t i = 0; i < a.len; i++)
+        differ |= a.data[i] ^ b.data[i];
+    return !differ;
+}
+
+static void print_hex(struct buf *out, const struct key32 *key)
+{
+    for (size_t i = 0; i < sizeof(key->b); i++)
+        buf_printf(out, "%02x", key->b[i]);
+}
+
 /* "SECONDS.HASH" */
 void session_value(struct buf *out, struct bytes token, kith_time until_us)
 {
@@ -23,8 +41,7 @@ void session_value(struct buf *out, struct bytes token, kith_time until_us)
     buf_printf(out, "%" PRId64, until_us / KITH_SEC);
     keys_mac(&mac, token, CONTEXT, bytes_of(out->data + at, out->len - at));
     buf_byte(out, '.');
-    for (size_t i = 0; i < sizeof(mac.b); i++)
-        buf_printf(out, "%02x", mac.b[i]);
+    print_hex(out, &mac);
 }
 
 bool session_holds(struct bytes value, struct bytes token, kith_time now_us)
@@ -38,12 +55,29 @@ bool session_holds(struct bytes value, struct bytes token, kith_time now_us)
         until_s > INT64_MAX / KITH_SEC || (kith_time)until_s * KITH_SEC <= now_us)
         return false;
     session_value(&right, token, (kith_time)until_s * KITH_SEC);
-    unsigned differ = right.len != value.len;
+    bool same = is_same(buf_bytes(&right), value);
 
-    for (size_t i = 0; !(right.len != value.len) && i < value.len; i++)
-        differ |= right.data[i] ^ value.data[i];
     buf_deinit(&right);
-    return !differ;
+    return same;
+}
+
+void session_key(struct buf *out, struct bytes value, struct bytes token)
+{
+    struct key32 mac;
+
+    keys_mac(&mac, token, CONTEXT " key", value);
+    print_hex(out, &mac);
+}
+
+bool session_has_key(struct bytes value, struct bytes key, struct bytes token)
+{
+    struct buf right = {0};
+
+    session_key(&right, value, token);
+    bool same = is_same(buf_bytes(&right), key);
+
+    buf_deinit(&right);
+    return same;
 }
 
 /* ---- of holders: "HOLDER-SECONDS.HASH" ---- */
@@ -64,8 +98,7 @@ void session_holder_value(struct buf *out, const struct key32 *holder, struct by
 {
     size_t at = out->len;
 
-    for (size_t i = 0; i < sizeof(holder->b); i++)
-        buf_printf(out, "%02x", holder->b[i]);
+    print_hex(out, holder);
     struct key32 key = key_of(bytes_of(out->data + at, HOLDER_LEN), token);
 
     buf_byte(out, '-');

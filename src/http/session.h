@@ -24,7 +24,14 @@ void session_value(struct buf *out, struct bytes token, kith_time until_us);
 /* Whether it was given for this token, and is good still. */
 bool session_holds(struct bytes value, struct bytes token, kith_time now_us);
 
-/* The same for the holder of another token: it names the hash of that, and is good for as long as that is. */
+/* Browsers send a cookie to every port of its host. So it is valid only with its key, which the page keeps in the
+ * storage of its origin. The page sends the key as a header, or in the query where it cannot set headers. */
+#define SESSION_KEY_HEADER    "X-Kith-Session-Key"
+#define SESSION_KEY_PARAMETER "session_key"
+void session_key(struct buf *out, struct bytes value, struct bytes token);
+bool session_has_key(struct bytes value, struct bytes key, struct bytes token);
+
+/* The cookie of the holder of another token: it names the token's hash, and is valid as long as the token is. */
 void session_holder_value(struct buf *out, const struct key32 *holder, struct bytes token,
                           kith_time until_us);
 bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us);

@@ -73,6 +73,7 @@ void worker_start(struct exchange *x, worker_function *run)
     pthread_t thread;
 
     w->run = run;
+    atomic_store(&w->ended, false);
     atomic_fetch_add(&w->references, 1);
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);

@@ -16,7 +16,8 @@ typedef void worker_function(void *data);
 /* Sets x->worker, and returns its zeroed data. `destroy` frees what they own, in either thread. NULL: there are too
  * many, and the answer says so. */
 void *worker_reserve(struct exchange *x, size_t size, worker_function *destroy);
-/* The route's handler is called again afterwards, and has to call worker_has_ended() first. */
+/* The route's handler is called again afterwards, and has to call worker_has_ended() first. Once that is true, more
+ * work may be started. */
 void worker_start(struct exchange *x, worker_function *run);
 /* False: the handler returns, and is called again unless the client has gone. */
 bool worker_has_ended(struct exchange *x);

@@ -1,13 +1,17 @@
 #include "image/image_artifact.h"
 
+#include "base/ipaddr.h"
 #include "base/relpath.h"
 #include "os/curl_calls.h"
 #include "runtime/images.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -72,9 +76,71 @@ static int judge(CURLcode code, long status)
     }
 }
 
+struct confinement {
+    uint32_t mark;                  /* 0: the service is not confined */
+    char refused[INET6_ADDRSTRLEN]; /* the last address that it was not connected to */
+};
+
+/* A proxy may run on this host. The variables are those of libcurl-env(3). */
+static bool is_proxy_port(const char *port)
+{
+    static const char *const names[] = {"http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy",
+                                        "ALL_PROXY"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *url = getenv(names[i]), *colon = url != NULL ? strrchr(url, ':') : NULL;
+        if (colon != NULL && strtoul(colon + 1, NULL, 10) == strtoul(port, NULL, 10))
+            return true;
+    }
+    return false;
+}
+
+static bool may_connect(struct confinement *c, const struct curl_sockaddr *to)
+{
+    char host[NI_MAXHOST], port[NI_MAXSERV];
+    if (getnameinfo(&to->addr, to->addrlen, host, sizeof host, port, sizeof port,
+                    NI_NUMERICHOST | NI_NUMERICSERV) != 0)
+        return false;
+    host[strcspn(host, "%")] = '\0'; /* the zone */
+    enum ipaddr_scope scope = ipaddr_scope(bytes_str(host));
+    if (scope == IPADDR_PUBLIC || scope == IPADDR_PRIVATE ||
+        (scope == IPADDR_LOOPBACK && is_proxy_port(port)))
+        return true;
+    snprintf(c->refused, sizeof c->refused, "%.*s", (int)sizeof c->refused - 1, host);
+    return false;
+}
+
+/* Decides by the address that is connected to, so a DNS name or a redirect changes nothing. The firewall keeps a
+ * marked socket out of other teams' private networks. */
+static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
+{
+    struct confinement *c = arg;
+    (void)purpose;
+    if (c->mark != 0 && !may_connect(c, to))
+        return CURL_SOCKET_BAD;
+    int fd = socket(to->family, to->socktype, to->protocol);
+    /* Without the permission to mark, this host has no private networks. */
+    if (fd < 0 || c->mark == 0 ||
+        setsockopt(fd, SOL_SOCKET, SO_MARK, &c->mark, sizeof c->mark) == 0 || errno == EPERM)
+        return fd;
+    close(fd);
+    return CURL_SOCKET_BAD;
+}
+
+/* A proxy on this host would connect to a loopback address unchecked. */
+static void bypass_proxy_for_loopback(const struct curl_easy_calls *c, CURL *easy)
+{
+    const char *own = getenv("no_proxy") != NULL ? getenv("no_proxy") : getenv("NO_PROXY");
+    struct arena mem = {0};
+    if (own == NULL || strcmp(own, "*") != 0) /* the wildcard counts only alone */
+        c->set(easy, CURLOPT_NOPROXY, arena_printf(&mem, "127.0.0.0/8,%s", own != NULL ? own : ""));
+    arena_deinit(&mem);
+}
+
 int artifact_get(const char *url, const char *file)
 {
     char why[CURL_ERROR_SIZE] = "";
+    const char *mark = getenv(IMAGES_MARK);
+    struct confinement confinement = {.mark = mark != NULL ? (uint32_t)strtoul(mark, NULL, 10) : 0};
     struct curl_easy_calls c;
     long status = 0;
     if (!curl_calls_load(&c)) {
@@ -95,17 +161,24 @@ int artifact_get(const char *url, const char *file)
     c.set(easy, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
     c.set(easy, CURLOPT_PROTOCOLS_STR, "http,https,file");
     c.set(easy, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
+    c.set(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+    c.set(easy, CURLOPT_OPENSOCKETDATA, &confinement);
+    if (confinement.mark != 0)
+        bypass_proxy_for_loopback(&c, easy);
     c.set(easy, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
     c.set(easy, CURLOPT_USERAGENT, "kith");
     CURLcode code = c.perform(easy);
     c.get(easy, CURLINFO_RESPONSE_CODE, &status);
     if (fclose(out) != 0 && code == CURLE_OK)
         code = CURLE_WRITE_ERROR;
-    if (code != CURLE_OK)
+    bool refused = code == CURLE_COULDNT_CONNECT && confinement.refused[0] != '\0';
+    if (refused)
+        fprintf(stderr, "fetching from %s needs a token with run on node:*\n", confinement.refused);
+    else if (code != CURLE_OK)
         fprintf(stderr, "%s\n", why[0] != '\0' ? why : c.text(code));
     c.cleanup(easy);
     c.end();
-    return judge(code, status);
+    return refused ? FETCH_WRONG : judge(code, status);
 }
 
 /* ---- taking it ---- */

@@ -1,6 +1,8 @@
 #include "image/image_blobs.h"
 
+#include "os/file.h"
 #include "runtime/rundir.h"
+#include "wire/image_reference.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -11,7 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define BLOBS "blobs"
+#define BY_DIFF_ID    "layer-"
+#define UPLOAD_KEPT_S ((time_t)24 * 3600)
 
 const char *image_blobs_path(struct fetch *f, const char *digest)
 {
@@ -20,7 +23,8 @@ const char *image_blobs_path(struct fetch *f, const char *digest)
 
 static const char *stored_path(struct fetch *f, const char *digest)
 {
-    return arena_printf(&f->mem, "%s/" BLOBS "/%s", f->store, digest);
+    return arena_printf(&f->mem, "%s/%s/%s", f->store, images_blob_directory(f->reference, &f->mem),
+                        digest);
 }
 
 static bool make_directory(const char *path)
@@ -43,20 +47,39 @@ static void remove_top_files(const char *layout)
 int image_blobs_offer(struct fetch *f)
 {
     remove_top_files(f->layout);
-    bool ok = make_directory(stored_path(f, "")) && make_directory(f->layout) &&
+    bool ok = file_make_folder(stored_path(f, ""), 0700) == 0 && make_directory(f->layout) &&
               make_directory(arena_printf(&f->mem, "%s/blobs", f->layout)) &&
               make_directory(image_blobs_path(f, ""));
     DIR *d = ok ? opendir(stored_path(f, "")) : NULL;
     if (d == NULL)
         return fetch_fail(f, "store");
+    const char *directory = images_blob_directory(f->reference, &f->mem);
     for (struct dirent *e; ok && (e = readdir(d)) != NULL;)
-        ok = e->d_name[0] == '.' ||
-             symlink(arena_printf(&f->mem, "../../../../" BLOBS "/%s", e->d_name),
+        ok = strlen(e->d_name) != IMAGES_SUM_DIGITS ||
+             symlink(arena_printf(&f->mem, "../../../../%s/%s", directory, e->d_name),
                      image_blobs_path(f, e->d_name)) == 0 ||
              errno == EEXIST;
     int rc = ok ? FETCH_DONE : fetch_fail(f, "store");
     closedir(d);
     return rc;
+}
+
+int image_blobs_write_index(struct fetch *f, const char *manifest)
+{
+    struct stat st;
+    if (stat(image_blobs_path(f, manifest), &st) != 0)
+        return fetch_fail(f, "store");
+    const char *index = arena_printf(
+        &f->mem,
+        "{\"schemaVersion\":2,\"manifests\":[{\"mediaType\":"
+        "\"application/vnd.oci.image.manifest.v1+json\",\"digest\":\"sha256:%s\",\"size\":%jd,"
+        "\"annotations\":{\"org.opencontainers.image.ref.name\":\"image\"}}]}",
+        manifest, (intmax_t)st.st_size);
+    if (rundir_write(f->layout, "index.json", bytes_str(index), /* sync= */ false) != 0 ||
+        rundir_write(f->layout, "oci-layout", bytes_str("{\"imageLayoutVersion\":\"1.0.0\"}"),
+                     /* sync= */ false) != 0)
+        return fetch_fail(f, "store");
+    return FETCH_DONE;
 }
 
 static int share(struct fetch *f, const char *digest, uint64_t *bytes)
@@ -74,6 +97,32 @@ static int share(struct fetch *f, const char *digest, uint64_t *bytes)
     return 0;
 }
 
+static const char *link_path(struct fetch *f, const char *diff_id)
+{
+    return stored_path(f, arena_printf(&f->mem, BY_DIFF_ID "%s", diff_id));
+}
+
+const char *image_blobs_find(struct fetch *f, const char *diff_id, uint64_t *ret_bytes)
+{
+    struct stat st;
+    char *digest = arena_alloc(&f->mem, IMAGES_SUM_DIGITS + 1);
+    if (readlink(link_path(f, diff_id), digest, IMAGES_SUM_DIGITS) != IMAGES_SUM_DIGITS ||
+        stat(stored_path(f, digest), &st) != 0)
+        return NULL;
+    *ret_bytes = (uint64_t)st.st_size;
+    return digest;
+}
+
+static int note_diff_id(struct fetch *f, const struct image_layer *layer)
+{
+    uint64_t bytes;
+    if (!image_reference_is_pushed(f->reference) ||
+        image_blobs_find(f, layer->diff_id, &bytes) != NULL)
+        return 0;
+    unlink(link_path(f, layer->diff_id));
+    return symlink(layer->blob, link_path(f, layer->diff_id)) != 0 && errno != EEXIST;
+}
+
 static bool is_named(const struct image_manifest *image, const char *digest)
 {
     for (uint32_t i = 0; i < image->layers_n; i++)
@@ -86,7 +135,8 @@ int image_blobs_adopt(struct fetch *f, const struct image_manifest *image, uint6
 {
     *ret_bytes = 0;
     for (uint32_t i = 0; i < image->layers_n; i++)
-        if (share(f, image->layers[i].blob, ret_bytes) != 0)
+        if (share(f, image->layers[i].blob, ret_bytes) != 0 ||
+            note_diff_id(f, &image->layers[i]) != 0)
             return 1;
     DIR *d = opendir(image_blobs_path(f, ""));
     if (d == NULL)
@@ -129,16 +179,73 @@ bool image_blobs_drop_corrupt(struct fetch *f, const struct image_manifest *imag
     return dropped;
 }
 
-void image_blobs_sweep(const char *store)
+/* ---- uploads ---- */
+
+static const char *upload_path(struct fetch *f, const char *digest)
 {
-    char path[PATH_MAX];
+    return stored_path(f, arena_printf(&f->mem, IMAGES_UPLOAD "%s", digest));
+}
+
+int image_blobs_take_upload(struct fetch *f, const struct image_layer *layer)
+{
+    const char *upload = upload_path(f, layer->blob);
+    if (is_corrupt(upload, layer->blob))
+        return truncate(upload, 0) == 0 ? IMAGE_BLOBS_DAMAGED : 1;
+    if (link(upload, stored_path(f, layer->blob)) != 0 && errno != EEXIST)
+        return errno != ENOENT;
+    return note_diff_id(f, layer);
+}
+
+void image_blobs_drop_upload(struct fetch *f, const char *digest)
+{
+    unlink(upload_path(f, digest));
+}
+
+/* The file keeps its inode, so the next upload repairs every image that links to it. */
+bool image_blobs_reopen_corrupt(struct fetch *f, const char *digest)
+{
+    const char *stored = stored_path(f, digest), *upload = upload_path(f, digest);
+    if (!is_corrupt(stored, digest))
+        return false;
+    unlink(upload);
+    if (truncate(stored, 0) != 0 || rename(stored, upload) != 0)
+        unlink(stored);
+    return true;
+}
+
+/* ---- the sweep ---- */
+
+static bool is_garbage(int directory, const char *name, time_t upload_kept_s)
+{
     struct stat st;
-    DIR *d = rundir_path(path, store, BLOBS, NULL) ? opendir(path) : NULL;
+    if (fstatat(directory, name, &st, 0) != 0)
+        return errno == ENOENT; /* a link whose blob is gone */
+    if (bytes_starts(bytes_str(name), bytes_str(IMAGES_UPLOAD)))
+        return st.st_mtime <= time(NULL) + 1 - upload_kept_s;
+    return S_ISREG(st.st_mode) && st.st_nlink == 1;
+}
+
+static void sweep_directory(const char *path, time_t upload_kept_s)
+{
+    DIR *d = opendir(path);
     if (d == NULL)
         return;
     for (struct dirent *e; (e = readdir(d)) != NULL;)
-        if (fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode) &&
-            st.st_nlink == 1)
+        if (is_garbage(dirfd(d), e->d_name, upload_kept_s))
             unlinkat(dirfd(d), e->d_name, 0);
+    closedir(d);
+}
+
+void image_blobs_sweep(const char *store, time_t kept_s)
+{
+    char path[PATH_MAX];
+    if (rundir_path(path, store, IMAGES_BLOBS, NULL))
+        sweep_directory(path, 0);
+    DIR *d = rundir_path(path, store, IMAGES_PUSHED, NULL) ? opendir(path) : NULL;
+    if (d == NULL)
+        return;
+    for (struct dirent *e; (e = readdir(d)) != NULL;)
+        if (e->d_name[0] != '.' && rundir_path(path, store, IMAGES_PUSHED, e->d_name))
+            sweep_directory(path, kept_s < UPLOAD_KEPT_S ? kept_s : UPLOAD_KEPT_S);
     closedir(d);
 }

@@ -4,6 +4,8 @@
 #include "os/logfmt.h"
 #include "runtime/images.h"
 #include "runtime/rundir.h"
+#include "wire/image_reference.h"
+#include "wire/registry_login.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -164,7 +166,9 @@ static int judge(struct fetch *f, struct tool *t, enum tool_end end)
         fetch_say("%s has no variant for this host's CPU architecture", f->what);
         return FETCH_HOST;
     }
-    fetch_say("no %s%s: %s", f->what, fetch_peer_error(f), logfmt_message(t->said));
+    const char *message = logfmt_message(t->said);
+    fetch_say("no %s%s: %s%s", f->what, fetch_peer_error(f), message,
+              registry_login_advice(message, image_reference_plain(f->reference), &f->mem));
     return is_passing(t) || t->status == FETCH_ELSEWHERE ? FETCH_HOST : FETCH_WRONG;
 }
 

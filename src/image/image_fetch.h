@@ -16,6 +16,8 @@ enum { FETCH_LATER = 75, FETCH_ELSEWHERE = 71 };
 
 #define FETCH_PATIENCE_US (2 * KITH_MIN) /* with one that does not answer, or sends nothing */
 
+struct image_description;
+
 struct fetch {
     const char *store;
     struct bytes reference;
@@ -26,6 +28,7 @@ struct fetch {
     /* The folder that is filled; what comes packed is in `layout`, and is unpacked into `root`. */
     char fresh[PATH_MAX], layout[PATH_MAX + 16], root[PATH_MAX + 16];
     const char *doing;
+    const struct image_description *push; /* what a client is pushing; NULL: it is fetched */
     bool without_registry; /* nothing waits for the image, so it is not worth a pull */
     /* Tried between two attempts of fetch_patiently(). Returns as image_peers_fetch(); may be NULL. */
     int (*other_source)(struct fetch *f);

@@ -1,7 +1,9 @@
 #include "image/image_inspect.h"
 
+#include "base/ipaddr.h"
 #include "os/logfmt.h"
 #include "wire/codec.h"
+#include "wire/registry_login.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +23,7 @@
 struct inspection {
     struct image_facts *image;
     unsigned timeout_s;
-    bool with_config;
+    bool needs_config, reads_config;
     pid_t pid;
     int out, err;
     const char *failure;
@@ -54,8 +56,7 @@ static bool is_loopback(struct bytes reference, struct arena *mem)
     if (!strchr(host, '/'))
         return false;
     host[strcspn(host, ":/")] = '\0';
-    return strcmp(host, "localhost") == 0 ||
-           (strncmp(host, "127.", 4) == 0 && !host[strspn(host, "0123456789.")]);
+    return ipaddr_is_localhost(bytes_str(host));
 }
 
 static void start(struct inspection *x, bool config, struct arena *mem)
@@ -207,6 +208,16 @@ static void read_config(struct image_facts *image, const json_t *whole, struct a
     image->retries = number_of(health, "Retries", 1);
 }
 
+bool image_inspect_config(struct image_facts *image, struct bytes config, struct arena *mem)
+{
+    json_t *whole = json_loadb((const char *)config.data, config.len, 0, NULL);
+    bool ok = whole != NULL;
+
+    read_config(image, whole, mem);
+    json_decref(whole);
+    return ok;
+}
+
 /* The manifests of all, then the configurations by the digests that those gave. */
 static void inspect_group(struct inspection *group, size_t n, struct arena *mem, struct buf *why)
 {
@@ -218,28 +229,32 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
     for (size_t i = 0; i < n; i++) {
         struct bytes raw = finish(&group[i], &json, mem);
 
-        group[i].with_config = group[i].with_config && json;
         if (json)
             read_manifest(group[i].image, raw, json, mem);
-        if (group[i].with_config)
+        /* Without an index, only the configuration has the architecture. */
+        group[i].reads_config = json && (group[i].needs_config || !group[i].image->platforms_n);
+        if (group[i].reads_config)
             start(&group[i], /* config= */ true, mem);
         json_decref(json);
     }
     for (size_t i = 0; i < n; i++) {
         struct inspection *x = &group[i];
 
-        if (x->with_config) {
+        if (x->reads_config) {
             (void)finish(x, &json, mem);
             read_config(x->image, json, mem);
             json_decref(json);
+            if (!x->needs_config) /* the digest alone still keeps all replicas on one image */
+                x->failure = NULL;
         }
         if (!x->failure && wire_check(&image_facts_struct, x->image, &err))
             x->failure = arena_printf(mem, "%s %s", err.field, err.why);
         if (!x->failure)
             continue;
         x->image->digest = (struct bytes){0};
-        buf_printf(why, "cannot read the image " BYTES_FMT ": %.*s\n",
-                   BYTES_ARG(x->image->reference), (int)strcspn(x->failure, "\n"), x->failure);
+        buf_printf(why, "cannot read the image " BYTES_FMT ": %.*s%s\n",
+                   BYTES_ARG(x->image->reference), (int)strcspn(x->failure, "\n"), x->failure,
+                   registry_login_advice(x->failure, x->image->reference, mem));
     }
 }
 
@@ -255,7 +270,7 @@ static bool inspect_all(struct image_facts *images, uint32_t count, unsigned tim
         for (; next < count && n < PARALLEL; next++) {
             if (!images[next].digest.len)
                 group[n++] = (struct inspection){
-                    .image = &images[next], .timeout_s = timeout_s, .with_config = with_config};
+                    .image = &images[next], .timeout_s = timeout_s, .needs_config = with_config};
         }
         inspect_group(group, n, mem, why);
     }

@@ -13,8 +13,11 @@
 bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_s,
                    struct arena *mem, struct buf *why);
 
-/* The same without their configurations. */
+/* The same, for their digests and platforms alone. */
 bool image_inspect_digests(struct image_facts *images, uint32_t count, unsigned timeout_s,
                            struct arena *mem, struct buf *why);
+
+/* Fills in what an image's configuration says, given as JSON. False: it is not JSON. */
+bool image_inspect_config(struct image_facts *image, struct bytes config, struct arena *mem);
 
 #endif

@@ -180,30 +180,6 @@ int image_json_manifest(struct image_manifest *ret, const char *layout, struct a
     return rc;
 }
 
-bool image_json_runs_here(const char *architecture)
-{
-    /* `hosts` are the kernel's names of the machines that can execute it. */
-    static const struct {
-        const char *go, *qemu, *hosts;
-    } known[] = {
-        {"amd64", "x86_64", " x86_64 "},     {"386", "i386", " x86_64 i686 i586 "},
-        {"arm64", "aarch64", " aarch64 "},   {"arm", "arm", " aarch64 armv8l armv7l armv6l "},
-        {"ppc64le", "ppc64le", " ppc64le "}, {"riscv64", "riscv64", " riscv64 "},
-        {"s390x", "s390x", " s390x "}};
-    struct utsname u;
-    char host[sizeof(u.machine) + 2], handler[64];
-
-    uname(&u);
-    snprintf(host, sizeof(host), " %s ", u.machine);
-    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
-        if (strcmp(architecture, known[i].go) != 0)
-            continue;
-        snprintf(handler, sizeof(handler), "/proc/sys/fs/binfmt_misc/qemu-%s", known[i].qemu);
-        return strstr(known[i].hosts, host) || access(handler, F_OK) == 0;
-    }
-    return true; /* an unknown name is no proof that it fails */
-}
-
 /* ---- calls that containers may make ---- */
 
 /* As Go names this machine, which the profile does. */

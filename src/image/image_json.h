@@ -28,9 +28,6 @@ struct image_manifest {
 int image_json_manifest(struct image_manifest *ret, const char *layout, struct arena *mem,
                         struct buf *why);
 
-/* Whether this host executes programs of an image's architecture, natively or through QEMU's binfmt_misc handler. */
-bool image_json_runs_here(const char *architecture);
-
 /* The profile at `path` for this machine and the capabilities that containers have, as runc wants it. As above. */
 int image_json_seccomp(struct buf *out, const char *path, uint64_t capabilities, struct buf *why);
 

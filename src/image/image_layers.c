@@ -1,13 +1,15 @@
 #include "image/image_layers.h"
 
 #include "image/image_blobs.h"
+#include "image/image_compression.h"
+#include "image/image_description.h"
 #include "runtime/rundir.h"
+#include "wire/image_reference.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <sched.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,32 +35,10 @@ static const char *scratch(struct fetch *f, const char *name)
 
 static const char *sha256_of(const char *text, struct arena *mem)
 {
-    uint8_t sum[crypto_hash_sha256_BYTES];
-    crypto_hash_sha256(sum, (const uint8_t *)text, strlen(text));
-    return sodium_bin2hex(arena_alloc(mem, IMAGES_SUM_DIGITS + 1), IMAGES_SUM_DIGITS + 1, sum,
-                          sizeof sum);
+    return image_description_hash(bytes_str(text), mem);
 }
 
 /* ---- a layout with one layer, for umoci ---- */
-
-enum compression { PLAIN, GZIP, ZSTD };
-
-/* Media types are not reliable: skopeo labels the plain layers of a `docker save` archive as gzip. */
-static enum compression compression_of(const char *path)
-{
-    uint8_t head[4] = {0};
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return PLAIN;
-    ssize_t got = read(fd, head, sizeof head);
-    close(fd);
-    if (got != (ssize_t)sizeof head)
-        return PLAIN;
-    bool skippable_frame = (head[0] & 0xf0) == 0x50 && memcmp(head + 1, "\x2a\x4d\x18", 3) == 0;
-    if (skippable_frame || memcmp(head, "\x28\xb5\x2f\xfd", 4) == 0)
-        return ZSTD;
-    return memcmp(head, "\x1f\x8b\x08", 3) == 0 ? GZIP : PLAIN;
-}
 
 /* The members of a descriptor, without braces. */
 static const char *describe(struct fetch *f, const char *type, const char *digest, uint64_t size)
@@ -105,10 +85,10 @@ static int prepare_layout(const struct unpacking *u)
     struct fetch *f = u->fetch;
     struct stat st;
     const char *blob = image_blobs_path(f, u->layer->blob);
-    enum compression compression = compression_of(blob);
-    const char *digest = compression == ZSTD ? u->layer->diff_id : u->layer->blob;
+    enum image_compression compression = image_compression_of(blob);
+    const char *digest = compression == IMAGE_ZSTD ? u->layer->diff_id : u->layer->blob;
     const char *input = scratch(f, arena_printf(&f->mem, "blobs/sha256/%s", digest));
-    if (compression == ZSTD) {
+    if (compression == IMAGE_ZSTD) {
         const char *const argv[] = {"/proc/self/exe", "unzstd", blob, input, NULL};
         int rc = fetch_step(f, "unpacks", &(struct tool){.argv = argv, .folder = scratch(f, "")});
         if (rc != FETCH_DONE)
@@ -116,7 +96,7 @@ static int prepare_layout(const struct unpacking *u)
     } else if (link(blob, input) != 0) {
         return fetch_fail(f, "unpack");
     }
-    const char *type = compression == GZIP ? "layer.v1.tar+gzip" : "layer.v1.tar";
+    const char *type = compression == IMAGE_GZIP ? "layer.v1.tar+gzip" : "layer.v1.tar";
     if (stat(input, &st) != 0 ||
         !write_layout(f, describe(f, type, digest, (uint64_t)st.st_size), u->layer->diff_id))
         return fetch_fail(f, "unpack");
@@ -226,13 +206,22 @@ int image_layers_lock(const char *store)
     return -1;
 }
 
-static const char **chain_ids(const struct image_manifest *image, struct arena *mem)
+/* A layer that is unpacked already is not verified again, so any image with its chain ID gets its files. The IDs of a
+ * pushed image therefore depend on its owner, and end with a letter that no diff ID has. */
+static const char **chain_ids(struct fetch *f, const struct image_manifest *image)
 {
+    struct arena *mem = &f->mem;
     const char **ids = arena_array(mem, image->layers_n, sizeof *ids);
+    bool pushed = image_reference_is_pushed(f->reference);
     ids[0] = image->layers[0].diff_id;
+    if (pushed)
+        ids[0] = sha256_of(
+            arena_printf(mem, "%s %s", images_blob_directory(f->reference, mem), ids[0]), mem);
     for (uint32_t i = 1; i < image->layers_n; i++)
         ids[i] = sha256_of(
             arena_printf(mem, "sha256:%s sha256:%s", ids[i - 1], image->layers[i].diff_id), mem);
+    for (uint32_t i = 0; pushed && i < image->layers_n; i++)
+        ids[i] = arena_printf(mem, "%.*sp", IMAGES_SUM_DIGITS - 1, ids[i]);
     return ids;
 }
 
@@ -263,7 +252,7 @@ int image_layers_unpack(struct fetch *f, const struct image_manifest *image)
     if (image->layers_n > 1 &&
         (unshare(CLONE_NEWNS) != 0 || mount("none", "/", NULL, MS_REC | MS_SLAVE, NULL) != 0))
         return fetch_fail(f, "mount the layers of");
-    const char **ids = chain_ids(image, &f->mem);
+    const char **ids = chain_ids(f, image);
     int rc = link_layers(f, ids, image->layers_n);
     for (uint32_t i = 0; rc == FETCH_DONE && i < image->layers_n; i++) {
         const char *dir = arena_printf(&f->mem, "%s/" IMAGES_LAYERS "/%s", f->store, ids[i]);

@@ -5,11 +5,13 @@
 #include "image/image_json.h"
 #include "image/image_link.h"
 #include "os/clock.h"
-#include "runtime/rundir.h"
+#include "runtime/architecture.h"
+#include "wire/image_reference.h"
 
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -123,22 +125,13 @@ static int receive_blob(struct receiving *r, const char *digest, uint64_t most_b
     return store_blob(r, digest, size);
 }
 
-static int write_index(struct fetch *f, const char *manifest)
+/* The digest of a pushed image is that of its configuration. */
+static bool contradicts_pin(struct bytes reference, const struct image_manifest *image,
+                            struct arena *mem)
 {
-    struct stat st;
-    if (stat(image_blobs_path(f, manifest), &st) != 0)
-        return fetch_fail(f, "store");
-    const char *index = arena_printf(
-        &f->mem,
-        "{\"schemaVersion\":2,\"manifests\":[{\"mediaType\":"
-        "\"application/vnd.oci.image.manifest.v1+json\",\"digest\":\"sha256:%s\",\"size\":%jd,"
-        "\"annotations\":{\"org.opencontainers.image.ref.name\":\"image\"}}]}",
-        manifest, (intmax_t)st.st_size);
-    if (rundir_write(f->layout, "index.json", bytes_str(index), /* sync= */ false) != 0 ||
-        rundir_write(f->layout, "oci-layout", bytes_str("{\"imageLayoutVersion\":\"1.0.0\"}"),
-                     /* sync= */ false) != 0)
-        return fetch_fail(f, "store");
-    return FETCH_DONE;
+    return image_reference_is_pushed(reference) &&
+           !bytes_equal_str(image_reference_digest(reference),
+                            arena_printf(mem, "sha256:%s", image->config_digest));
 }
 
 static int receive_description(struct receiving *r, struct image_manifest *ret)
@@ -154,10 +147,12 @@ static int receive_description(struct receiving *r, struct image_manifest *ret)
     if (rc == FETCH_DONE)
         rc = receive_blob(r, config, JSON_MAX_BYTES);
     if (rc == FETCH_DONE)
-        rc = write_index(f, manifest);
+        rc = image_blobs_write_index(f, manifest);
     if (rc == FETCH_DONE && image_json_manifest(ret, f->layout, &f->mem, &why) != 0)
         rc = note(r, UNUSABLE, buf_cstr(&why));
-    else if (rc == FETCH_DONE && !image_json_runs_here(ret->architecture))
+    else if (rc == FETCH_DONE && contradicts_pin(f->reference, ret, &f->mem))
+        rc = note(r, UNUSABLE, "its copy has another digest");
+    else if (rc == FETCH_DONE && !architecture_runs_here(ret->architecture))
         rc = note(
             r, UNUSABLE,
             arena_printf(&f->mem, "its copy is for the CPU architecture %s", ret->architecture));

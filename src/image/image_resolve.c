@@ -2,6 +2,7 @@
 
 #include "image/image_inspect.h"
 #include "image/image_link.h"
+#include "image/image_login.h"
 #include "os/clock.h"
 #include "runtime/images.h"
 #include "runtime/rundir.h"
@@ -148,7 +149,8 @@ int image_resolve(const char *store, int file)
     struct resolve_order order;
     struct wire_error err;
     if (lseek(file, 0, SEEK_SET) != 0 || !image_link_read_all(file, &r.input) ||
-        resolve_order_decode(&order, buf_bytes(&r.input), &r.mem, &err) != 0)
+        resolve_order_decode(&order, buf_bytes(&r.input), &r.mem, &err) != 0 ||
+        !image_login_use(order.logins, order.logins_n))
         return finish(&r, /* ok= */ false, file);
     uint32_t count = order.request.references_n;
     bool *failed_here = arena_array(&r.mem, count + 1, sizeof *failed_here);

@@ -1,5 +1,7 @@
 #include "image/image_source.h"
 
+#include "base/ipaddr.h"
+#include "image/image_accept.h"
 #include "image/image_catalog_file.h"
 #include "image/image_inspect.h"
 #include "image/image_peers.h"
@@ -15,9 +17,8 @@
 /* As in Docker, a registry on loopback needs no certificate. */
 static bool is_of_loopback(const char *reference)
 {
-    char after_address = reference[strspn(reference, "0123456789.")];
-    return strncmp(reference, "localhost:", 10) == 0 || strncmp(reference, "localhost/", 10) == 0 ||
-           (strncmp(reference, "127.", 4) == 0 && (after_address == ':' || after_address == '/'));
+    return strchr(reference, '/') != NULL &&
+           ipaddr_is_localhost(bytes_of(reference, strcspn(reference, ":/")));
 }
 
 /* skopeo refuses NAME:TAG@DIGEST. As for Docker, the digest counts. */
@@ -32,7 +33,7 @@ static const char *registry_source(const char *reference, struct arena *mem)
 
 static int run_skopeo(struct fetch *f)
 {
-    const char *name = arena_str(&f->mem, f->reference);
+    const char *name = arena_str(&f->mem, image_reference_plain(f->reference));
     /* --src-tls-verify=true is the default, but as a flag it would override registries.conf. */
     const char *const argv[] = {"skopeo",
                                 "--debug", /* else it does not say that it waits for the registry */
@@ -92,6 +93,11 @@ static int from_layout(struct fetch *f)
 
 int image_source_download(struct fetch *f)
 {
+    if (f->push != NULL)
+        return image_accept_write_layout(f);
+    if (image_reference_is_pushed(f->reference))
+        return from_hosts_alone(
+            f, "it has no registry (if it is lost, push or deploy it again), and ");
     if (image_reference_digest(f->reference).len == 0)
         return run_skopeo(f);
     if (image_reference_is_layout(f->reference))

@@ -5,6 +5,7 @@
  *
  *   a pinned image of a registry   the hosts that have it, then the registry; both again while that is unreachable
  *   a pinned image of a layout     this host's layout if that has the digest, else other hosts
+ *   a pushed image                 the client that is pushing it, else other hosts
  *   any other                      its registry or layout
  */
 #include "image/image_fetch.h"

@@ -183,7 +183,7 @@ unsigned image_sweep(const char *store, time_t kept_s)
     empty_trash(&s);
     discard_layers(&s);
     empty_trash(&s);
-    image_blobs_sweep(store);
+    image_blobs_sweep(store, kept_s);
     arena_deinit(&s.mem);
     return images;
 }

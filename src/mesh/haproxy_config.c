@@ -1,10 +1,12 @@
 #include "mesh/haproxy_config.h"
 
-#include "balance/draw.h"
+#include "mesh/haproxy_access.h"
 #include "mesh/haproxy_hold.h"
 #include "mesh/haproxy_marks.h"
+#include "mesh/haproxy_quote.h"
 #include "mesh/haproxy_stale.h"
 #include "mesh/haproxy_tls.h"
+#include "wire/config_rules.h"
 
 #include <string.h>
 
@@ -24,6 +26,9 @@
 /* How long a request waits for an endpoint that has as many as it may have. */
 #define QUEUE "100ms"
 
+/* All headers of a message have to fit into one buffer. The reserve is for those that the ingress adds. */
+#define HEADERS "  tune.bufsize 65536\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
+
 static void write_backend_name(struct buf *out, const struct mesh_service *s, uint32_t trial)
 {
     buf_append(out, s->name.data, s->name.len);
@@ -37,14 +42,12 @@ void haproxy_server(struct buf *out, const struct mesh_service *s, const struct 
     buf_printf(out, "/%s", ulid_text(&server->id).s);
 }
 
-/* By the same numbers every host has the same ring for `balance: hash`. */
 void haproxy_server_options(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                             const struct mesh_server *server)
 {
-    uint64_t hash = draw_hash(server->id.b, sizeof(server->id.b));
-
     haproxy_tls_server(out, m, s, server);
-    buf_printf(out, " id %u", (unsigned)(hash % INT32_MAX) + 1);
+    buf_str(out, s->spec.http2 ? " proto h2" : "");
+    buf_printf(out, " id %u", (unsigned)server->number);
 }
 
 /* ---- the parts of the file ---- */
@@ -59,8 +62,9 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
     buf_printf(out,
                "  stats socket unix@" HAPROXY_SOCKET " mode 600 level admin expose-fd listeners\n"
                "  hard-stop-after " IDLE "\n"
-               "  mworker-max-reloads " SURVIVES "\n",
+               "  mworker-max-reloads " SURVIVES "\n" HEADERS,
                setup->socket);
+    haproxy_ingress_global(out, &setup->entry);
     haproxy_hold_global(out, m);
     buf_str(out, "defaults\n"
                  "  log global\n"
@@ -78,25 +82,17 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
                  "  retries 2\n");
 }
 
-/* A text between double quotes: HAProxy's escapes, and those of its formats. */
-static void write_quoted(struct buf *out, struct bytes text)
+/* HAProxy refuses an empty body, and any body with status 204 or 304 (RFC 9110, 6.4.1). */
+static void write_body(struct buf *out, const struct mesh_answer *answer)
 {
-    buf_byte(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t letter = text.data[i];
+    struct bytes type = config_rules_content_type(answer->type);
 
-        if (letter == '\n')
-            buf_str(out, "\\n");
-        else if (letter == '\t')
-            buf_str(out, "\\t");
-        else if (letter == '\r')
-            buf_str(out, "\\r");
-        else if (letter == '"' || letter == '\\' || letter == '$')
-            buf_printf(out, "\\%c", letter);
-        else if (letter >= ' ')
-            buf_byte(out, letter);
-    }
-    buf_byte(out, '"');
+    if (!answer->text.len || answer->status == 204 || answer->status == 304)
+        return;
+    buf_str(out, " content-type ");
+    haproxy_quote(out, type.len ? type : bytes_str("text/plain"));
+    buf_str(out, " string ");
+    haproxy_quote(out, answer->text);
 }
 
 static void write_fallback(struct buf *out, const struct mesh *m, const struct mesh_service *s)
@@ -116,12 +112,7 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
         /* `return` would come before what is kept; the other is for all that HAProxy answers itself. */
         buf_printf(out, "  http-%s status %u", spec->answer.stale_ms ? "error" : "request return",
                    spec->answer.status);
-        if (spec->answer.text.len) { /* HAProxy takes no empty one */
-            buf_str(out, " content-type ");
-            write_quoted(out, spec->answer.type.len ? spec->answer.type : bytes_str("text/plain"));
-            buf_str(out, " string ");
-            write_quoted(out, spec->answer.text);
-        }
+        write_body(out, &spec->answer);
         if (!spec->answer.stale_ms)
             buf_printf(out, " if %s", buf_cstr(&none));
         buf_byte(out, '\n');
@@ -140,7 +131,7 @@ static void write_trials(struct buf *out, const struct mesh *m, const struct mes
         below += s->spec.traffic[i].ppm;
         struct buf to = {0};
 
-        if (other && other != s && other->spec.kind == s->spec.kind)
+        if (other && other != s && other->spec.kind == s->spec.kind && !s->spec.traffic[i].tag_only)
             write_backend_name(&to, other, 0);
         else
             write_backend_name(&to, s, i + 1);
@@ -161,8 +152,13 @@ static void write_trials(struct buf *out, const struct mesh *m, const struct mes
 
 /* A worker that was replaced hears of no server that comes or goes, and has its clients' connections until each has had
  * one more answer. What they ask for goes to the worker that listens there now. */
-#define AGAIN_WAY "backend .again.http\n  mode http\n  server here 0.0.0.0\n"
-#define AGAIN     "  use_backend .again.http if { stopping }\n"
+#define AGAIN_WAYS                                                                                 \
+    "backend .again.http\n  mode http\n  server here 0.0.0.0\n"                                    \
+    "backend .again.http2\n  mode http\n  server here 0.0.0.0 proto h2\n"
+#define AGAIN "  use_backend .again.%s if { stopping }\n"
+
+/* Every connection from the ingress has a loopback address, which says nothing about the client. */
+#define REAL_CLIENT "  http-request set-src req.hdr_ip(x-real-ip) if { var(sess.as) -m beg _in }\n"
 
 static void write_frontend(struct buf *out, const struct mesh *m, const struct mesh_service *s)
 {
@@ -178,10 +174,12 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
                    " %%b %%s %%ST %%ts %%rc %%[var(txn.us)] us %%Tw %%lc\"\n"
                    "  http-request set-var(txn.at) date(0,us)\n"
                    "  http-response set-var(txn.us) date(0,us),sub(txn.at)\n" TRACE AGAIN,
-                   BYTES_ARG(s->name));
+                   BYTES_ARG(s->name), s->spec.http2 ? "http2" : "http");
     else
         buf_printf(out, "  log-format \"" BYTES_FMT " %%b %%s 0 %%ts %%rc %%Tc ms 0 %%lc\"\n",
                    BYTES_ARG(s->name));
+    if (http && s->spec.host.len && s->spec.balance == BALANCING_HASH)
+        buf_str(out, REAL_CLIENT);
     if (s->spec.traffic_n)
         buf_printf(out, "  %s set-var(txn.share) rand(1000000)\n",
                    http ? "http-request" : "tcp-request content");
@@ -189,19 +187,6 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
     haproxy_hold_rules(out, s);
     write_trials(out, m, s);
     buf_printf(out, "  default_backend " BYTES_FMT "\n", BYTES_ARG(s->name));
-}
-
-/* Whoever wrote the row, it says nothing else to HAProxy than a name. */
-static bool is_token(struct bytes text)
-{
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t letter = text.data[i];
-
-        if (!(letter >= 'a' && letter <= 'z') && !(letter >= 'A' && letter <= 'Z') &&
-            !(letter >= '0' && letter <= '9') && letter != '-' && letter != '_' && letter != '.')
-            return false;
-    }
-    return text.len > 0;
 }
 
 static void write_balance(struct buf *out, const struct mesh_spec *spec)
@@ -217,9 +202,9 @@ static void write_balance(struct buf *out, const struct mesh_spec *spec)
         buf_str(out, "  balance roundrobin\n");
         break;
     case BALANCING_HASH:
-        if (is_token(spec->header))
+        if (config_rules_is_token(spec->header))
             buf_printf(out, "  balance hdr(" BYTES_FMT ")\n", BYTES_ARG(spec->header));
-        else if (is_token(spec->cookie))
+        else if (config_rules_is_token(spec->cookie))
             buf_printf(out, "  balance hash req.cook(" BYTES_FMT ")\n", BYTES_ARG(spec->cookie));
         else
             buf_str(out, "  balance source\n");
@@ -230,7 +215,6 @@ static void write_balance(struct buf *out, const struct mesh_spec *spec)
 
 /* Only what may be asked twice is, once it may have reached a server (RFC 9110, 9.2.2). */
 #define RETRIES                                                                                    \
-    "  http-reuse always\n"                                                                        \
     "  retry-on conn-failure empty-response 502 503 504\n"                                         \
     "  http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }\n"
 
@@ -243,6 +227,8 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
     write_backend_name(out, s, trial);
     buf_printf(out, "\n  mode %s\n%s", http ? "http" : "tcp", http ? RETRIES : "");
     if (http) {
+        /* On an HTTP/2 connection that clients share, one slow reader would stall the others. */
+        buf_printf(out, "  http-reuse %s\n", s->spec.http2 ? "safe" : "always");
         buf_str(out, "  http-request disable-l7-retry if ");
         haproxy_marks_bare(out, s);
         buf_printf(out, "\n  timeout server %u\n",
@@ -315,11 +301,10 @@ void haproxy_config(struct buf *out, struct mesh *m, const struct haproxy_setup 
     write_global(out, m, setup);
     haproxy_tls_listener(out, m);
     mesh_relay_config(out, m);
-    buf_str(out, AGAIN_WAY);
+    buf_str(out, AGAIN_WAYS);
     haproxy_hold_ways(out, m);
     haproxy_stale_ways(out, m);
-    if (setup->entry.addresses_n)
-        haproxy_entry(out, m, &setup->entry);
+    haproxy_entry(out, m, &setup->entry);
     TREE_FOREACH (s, mesh_services, &m->services) {
         write_frontend(out, m, s);
         for (uint32_t trial = 0; trial <= s->spec.traffic_n; trial++)

@@ -8,7 +8,7 @@
  * told as they end, a line for each (requests.h).
  * Connections to other hosts are those of haproxy_tls.h, whose files have to be there, too.
  */
-#include "mesh/haproxy_access.h"
+#include "mesh/haproxy_ingress.h"
 #include "mesh/mesh.h"
 
 /* How long an answer of HTTP may take to begin, and be silent: longer than any long poll, and than the pauses in which

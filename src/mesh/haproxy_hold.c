@@ -9,6 +9,10 @@
 static const char LUA[] =
     "-- Written by kithd: do not change it.\n"
     "local taken = {}\n"
+    "local function stopping(txn)\n"
+    "  local flag = txn.f:stopping() -- a number before HAProxy 3.2\n"
+    "  return flag == true or flag == 1\n"
+    "end\n"
     "local function hold(txn, name, most, seconds)\n"
     "  local now, place = core.now().sec, 1\n"
     "  local held = txn.http and txn.http:req_get_headers()['" SINCE "']\n"
@@ -18,13 +22,13 @@ static const char LUA[] =
     "  if place > tonumber(most) then return end\n"
     "  local over = since + tonumber(seconds)\n"
     "  taken[place] = over + 1\n"
-    "  while txn.f:nbsrv(name) == 0 and txn.f:stopping() == 0 and core.now().sec < over do\n"
+    "  while txn.f:nbsrv(name) == 0 and not stopping(txn) and core.now().sec < over do\n"
     "    core.msleep(%d)\n"
     "  end\n"
     "  taken[place] = 0\n"
     "  if not txn.http then return end\n"
     "  txn.http:req_del_header('" SINCE "')\n"
-    "  if txn.f:stopping() ~= 0 then txn.http:req_add_header('" SINCE "', tostring(since)) end\n"
+    "  if stopping(txn) then txn.http:req_add_header('" SINCE "', tostring(since)) end\n"
     "end\n"
     "core.register_action('kith_hold', {'tcp-req', 'http-req'}, hold, 3)\n";
 
@@ -47,7 +51,10 @@ static bool any(const struct mesh *m)
 void haproxy_hold_global(struct buf *out, const struct mesh *m)
 {
     if (any(m))
-        buf_str(out, "  .if feature(LUA)\n  lua-load " HAPROXY_HOLD "\n  .endif\n");
+        buf_str(out,
+                "  .if feature(LUA)\n"
+                "  .if version_atleast(3.2)\n  tune.lua.bool-sample-conversion normal\n  .endif\n"
+                "  lua-load " HAPROXY_HOLD "\n  .endif\n");
 }
 
 /* For connections as for requests, see haproxy_config.c. */

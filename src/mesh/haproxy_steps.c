@@ -37,16 +37,19 @@ static void set_numbers(struct buf *out, const struct mesh_service *s, struct me
     }
 }
 
-static void step(struct buf *out, const struct mesh *m, const struct mesh_service *s,
-                 struct mesh_server *server)
+static void let_leave(struct buf *out, const struct mesh_service *s, struct mesh_server *server)
 {
-    if (!server->wanted) {
-        if (server->told == MESH_TOLD_SERVES) {
-            set_state(out, s, server, "maint");
-            server->told = MESH_TOLD_LEAVES;
-        }
+    if (server->wanted || server->told != MESH_TOLD_SERVES)
         return;
-    }
+    set_state(out, s, server, "maint");
+    server->told = MESH_TOLD_LEAVES;
+}
+
+static void let_serve(struct buf *out, const struct mesh *m, const struct mesh_service *s,
+                      struct mesh_server *server)
+{
+    if (!server->wanted)
+        return;
     if (server->told == MESH_TOLD_NOTHING)
         add(out, m, s, server);
     else
@@ -65,10 +68,14 @@ void haproxy_steps(struct buf *out, struct mesh *m)
     TREE_FOREACH (s, mesh_services, &m->services) {
         if (!s->configured)
             continue;
+        /* HAProxy handles requests between two commands, so servers arrive before others leave. */
         for (uint32_t i = 0; i < s->servers_n; i++)
-            step(out, m, s, &s->servers[i]);
+            let_serve(out, m, s, &s->servers[i]);
+        for (uint32_t i = 0; i < s->servers_n; i++)
+            let_leave(out, s, &s->servers[i]);
         haproxy_marks_steps(out, s);
     }
+    haproxy_ingress_steps(out, &m->ingress);
 }
 
 static const struct mesh_server *next_of(const struct mesh_service *s, const struct ulid *after)

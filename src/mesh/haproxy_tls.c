@@ -1,8 +1,10 @@
 #include "mesh/haproxy_tls.h"
 
 #include "base/hostport.h"
+#include "base/mem.h"
 #include "mesh/haproxy_access.h"
 #include "mesh/haproxy_hold.h"
+#include "mesh/haproxy_ingress.h"
 #include "mesh/haproxy_marks.h"
 #include "mesh/refusals.h"
 
@@ -84,16 +86,17 @@ void haproxy_tls_listener(struct buf *out, const struct mesh *m)
             "  tcp-request content set-var(sess.id) ssl_fc_sni,lower,field(2,.)\n");
     haproxy_allowed(out, m);
     buf_str(out, "  tcp-request content set-dst-port var(sess.id),map_str_int(" PORTS ",0)\n"
-                 "  default_backend .in\n"
-                 "backend .in\n  mode tcp\n  server here ");
+                 "  default_backend .local\n" /* HAProxy 3.3 refuses the frontend's name */
+                 "backend .local\n  mode tcp\n  server here ");
     hostport_print(out, buf_bytes(&m->tls.here), 0);
     buf_byte(out, '\n');
 }
 
-static bool is_here(const struct mesh *m, const struct mesh_server *server)
+/* Other hosts reach it through this host's HAProxy. */
+static bool is_reached_here(const struct mesh *m, const struct mesh_server *server)
 {
-    return m->tls.on && !server->tunneled && !ulid_is_zero(&server->node) &&
-           ulid_equal(&server->node, &m->tls.authority.node);
+    return m->tls.on && (server->wanted || server->in_transition) && !server->tunneled &&
+           !ulid_is_zero(&server->node) && ulid_equal(&server->node, &m->tls.authority.node);
 }
 
 static int64_t issue(struct buf *out, const struct mesh *m, const struct mesh_service *s,
@@ -139,6 +142,7 @@ static void add_instances(struct haproxy_files *f, struct mesh *m, int64_t now_s
     struct mesh_service *s;
     char name[ULID_TEXT_LEN + 5];
 
+    m->tls.departed_n = 0;
     buf_str(&list, OWN "\n");
     if (m->relay
             .on) /* HAProxy looks for the certificate of a server elsewhere, unless it has it already */
@@ -148,7 +152,7 @@ static void add_instances(struct haproxy_files *f, struct mesh *m, int64_t now_s
             struct mesh_server *server = &s->servers[i];
 
             server->shown_until_s = 0;
-            if (!server->wanted || !is_here(m, server))
+            if (!is_reached_here(m, server))
                 continue;
             file_name(name, &server->id, ".pem");
             server->shown_until_s = issue(&one, m, s, server, now_s);
@@ -168,7 +172,8 @@ static uint32_t count(const struct mesh *m)
 {
     struct mesh_service *s;
     struct mesh_node *n;
-    uint32_t ret = 6 + mesh_relay_files_most(&m->relay);
+    uint32_t ret = 6 + HAPROXY_INGRESS_FILES + haproxy_https_files_most(&m->https) +
+                   mesh_relay_files_most(&m->relay);
 
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services)
         ret += s->servers_n;
@@ -189,6 +194,8 @@ uint32_t haproxy_tls_files(const struct haproxy_file **ret, struct mesh *m, int6
     haproxy_files_add(&f, HAPROXY_MARKS, &own);
     haproxy_hold_file(&own);
     haproxy_files_add(&f, HAPROXY_HOLD, &own);
+    haproxy_ingress_files(&f, &m->ingress);
+    haproxy_https_files(&f, &m->https);
     if (m->tls.on) {
         add_nodes(&f, m);
         m->tls.host_until_s = issue(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
@@ -223,6 +230,24 @@ static void put_nodes(struct buf *out, struct mesh *m)
     buf_str(out, "\ncommit ssl ca-file " PEERS "\n");
 }
 
+/* Deletes the ports of departed instances that are due, and that of `returning`. Returns when the next is due. */
+static int64_t forget_ports(struct buf *out, struct mesh_tls *t, const struct ulid *returning,
+                            int64_t now_s)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < t->departed_n; i++) {
+        const struct mesh_departed *one = &t->departed[i];
+
+        if (now_s >= one->until_s || (returning && ulid_equal(returning, &one->instance)))
+            buf_printf(out, "del map " PORTS " %s\n", mesh_label(&one->instance).s);
+        else
+            t->departed[kept++] = *one;
+    }
+    t->departed_n = kept;
+    return kept ? t->departed[0].until_s : INT64_MAX;
+}
+
 static void come(struct buf *out, struct mesh *m, const struct mesh_service *s,
                  struct mesh_server *server, int64_t now_s)
 {
@@ -232,23 +257,26 @@ static void come(struct buf *out, struct mesh *m, const struct mesh_service *s,
     char name[ULID_TEXT_LEN + 5];
 
     file_name(name, &server->id, ".pem");
-    if (first)
-        buf_printf(out, "new ssl cert %s\n", name);
+    if (first) { /* a handshake that finds no port fails its request, which cannot be retried then */
+        (void)forget_ports(out, &m->tls, &server->id, now_s);
+        buf_printf(out, "add map " PORTS " %s %u\nnew ssl cert %s\n", label.s, server->port, name);
+    }
     server->shown_until_s = issue(&text, m, s, server, now_s);
     put_certificate(out, name, &text);
     if (first)
-        buf_printf(out, "add ssl crt-list " SHOWN " %s\nadd map " PORTS " %s %u\n", name, label.s,
-                   server->port);
+        buf_printf(out, "add ssl crt-list " SHOWN " %s\n", name);
     buf_deinit(&text);
 }
 
-static void go(struct buf *out, struct mesh_server *server)
+/* Its port stays for the handshakes that have already been given its certificate. */
+static void go(struct buf *out, struct mesh_tls *t, struct mesh_server *server, int64_t now_s)
 {
     char name[ULID_TEXT_LEN + 5];
 
     file_name(name, &server->id, ".pem");
-    buf_printf(out, "del map " PORTS " %s\ndel ssl crt-list " SHOWN " %s\ndel ssl cert %s\n",
-               mesh_label(&server->id).s, name, name);
+    buf_printf(out, "del ssl crt-list " SHOWN " %s\ndel ssl cert %s\n", name, name);
+    t->departed = mem_grow(t->departed, t->departed_n + 1, sizeof(*t->departed));
+    t->departed[t->departed_n++] = (struct mesh_departed){server->id, now_s + HAPROXY_TLS_LINGER_S};
     server->shown_until_s = 0;
 }
 
@@ -277,16 +305,17 @@ int64_t haproxy_tls_steps(struct buf *out, struct mesh *m, int64_t now_s)
     TREE_FOREACH (s, mesh_services, &m->services) {
         for (uint32_t i = 0; i < s->servers_n; i++) {
             struct mesh_server *server = &s->servers[i];
-            bool here =
-                server->wanted && is_here(m, server) && (server->shown_until_s || is_guarded(s));
+            bool here = is_reached_here(m, server) && (server->shown_until_s || is_guarded(s));
 
             if (here && now_s >= server->shown_until_s)
                 come(out, m, s, server, now_s);
             else if (!here && server->shown_until_s)
-                go(out, server);
+                go(out, &m->tls, server, now_s);
             if (here && server->shown_until_s < next_s)
                 next_s = server->shown_until_s;
         }
     }
-    return next_s;
+    int64_t forget_s = forget_ports(out, &m->tls, /* returning= */ NULL, now_s);
+
+    return forget_s < next_s ? forget_s : next_s;
 }

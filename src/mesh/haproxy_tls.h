@@ -7,12 +7,18 @@
  * told no certificate, are connected to as they are.
  *
  * A server's certificate has to be of the authority of its very host. Whoever comes in may be of any member.
+ *
+ * Hosts hear of an instance's health at different times. So it has its certificate from its start until `stop.after`
+ * has passed: a caller that is refused by two instances at once would use up its retries on them.
  */
 #include "mesh/mesh.h"
 
 #define HAPROXY_TLS_PORT 5481
 #define HAPROXY_ENTRY    ".in"   /* the frontend there; */
 #define HAPROXY_SHUT     ".shut" /* its name while another program has the port */
+
+/* The port of an instance stays known for so long after its certificate has gone. */
+#define HAPROXY_TLS_LINGER_S 10
 
 /* What connects to this server: its address, and options. */
 void haproxy_tls_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,

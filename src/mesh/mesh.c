@@ -1,5 +1,7 @@
 #include "mesh/mesh.h"
 
+#include "balance/draw.h"
+#include "base/ipaddr.h"
 #include "base/mem.h"
 #include "mesh/rollouts.h"
 
@@ -8,16 +10,34 @@
 
 /* ---- services ---- */
 
-struct mesh_service *mesh_find(const struct mesh *m, struct bytes name)
+static struct mesh_service *find_in(const struct mesh_services *tree, struct bytes name)
 {
     struct mesh_service key = {.name = name};
 
-    return TREE_FIND(mesh_services, (struct mesh_services *)(uintptr_t)&m->services, &key);
+    return TREE_FIND(mesh_services, (struct mesh_services *)(uintptr_t)tree, &key);
+}
+
+struct mesh_service *mesh_find(const struct mesh *m, struct bytes name)
+{
+    return find_in(&m->services, name);
+}
+
+/* Also among the excluded ones. */
+static struct mesh_service *find_any(const struct mesh *m, struct bytes name)
+{
+    struct mesh_service *s = mesh_find(m, name);
+
+    return s ? s : find_in(&m->excluded, name);
+}
+
+static struct mesh_services *tree_of(struct mesh *m, const struct mesh_service *s)
+{
+    return s->refusal.len ? &m->excluded : &m->services;
 }
 
 static void drop(struct mesh *m, struct mesh_service *s)
 {
-    TREE_REMOVE(mesh_services, &m->services, s);
+    TREE_REMOVE(mesh_services, tree_of(m, s), s);
     arena_deinit(&s->mem);
     mem_free(s);
 }
@@ -28,8 +48,12 @@ void mesh_deinit(struct mesh *m)
 
     TREE_FOREACH_SAFE(s, mesh_services, &m->services, next)
     drop(m, s);
+    TREE_FOREACH_SAFE(s, mesh_services, &m->excluded, next)
+    drop(m, s);
     mesh_tls_deinit(&m->tls);
     mesh_relay_deinit(&m->relay);
+    buf_deinit(&m->ingress.trusted);
+    haproxy_https_deinit(&m->https);
 }
 
 /* ---- servers ---- */
@@ -80,34 +104,21 @@ static uint32_t trial_of(const struct mesh_spec *spec, const struct lookup_servi
     return 0;
 }
 
-/* HAProxy asks nobody for the address of a server that comes later: it has to be one. */
-static bool is_address(struct bytes addr)
-{
-    bool colon = false, other = false;
-
-    for (size_t i = 0; i < addr.len; i++) {
-        uint8_t letter = addr.data[i];
-        bool digit = (letter >= '0' && letter <= '9') || letter == '.';
-
-        colon = colon || letter == ':';
-        other = other || !(digit || letter == ':' || (letter >= 'a' && letter <= 'f') ||
-                           (letter >= 'A' && letter <= 'F'));
-        if (!digit && !colon && i + 1 == addr.len)
-            other = true;
-    }
-    return addr.len && !other;
-}
-
-/* The endpoints that are well, in the order of their ids. Returns how many. */
+/* The endpoints that are healthy or in transition, in the order of their ids. Returns how many. */
 static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_service *about,
                                struct mesh_server *list)
 {
     uint32_t n = 0;
 
-    for (uint32_t i = 0; i < about->endpoints_n; i++) {
-        const struct lookup_endpoint *e = &about->endpoints[i];
+    for (uint32_t i = 0; i < about->endpoints_n + about->failing_n; i++) {
+        bool healthy = i < about->endpoints_n;
+        const struct lookup_endpoint *e =
+            healthy ? &about->endpoints[i] : &about->failing[i - about->endpoints_n];
 
-        if (!e->port || !is_address(e->addr) ||
+        if (!healthy && !e->in_transition)
+            continue;
+        /* HAProxy resolves no name for a server that is added at run time. */
+        if (!e->port || ipaddr_scope(e->addr) == IPADDR_INVALID ||
             (s->spec.port.len && !e->registration.len && e->port_name.len &&
              !bytes_equal(e->port_name, s->spec.port)))
             continue;
@@ -118,7 +129,8 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
             .tunneled = e->tunneled,
             .share = e->weight,
             .trial = trial_of(&s->spec, about, e),
-            .wanted = true,
+            .wanted = healthy,
+            .in_transition = !healthy,
             .weight = MESH_WEIGHT,
         };
         if (!e->registration.len) {
@@ -154,23 +166,31 @@ static bool find_tls(const struct mesh *m, struct mesh_service *s)
     return other;
 }
 
-/* What was known of a server stays so. One that changed its place is another one: the former has to leave first. */
-static void carry_over(struct mesh_service *s, const struct mesh_service *former, uint32_t wanted)
+/* As a server, or by its certificate and port. */
+static bool is_known_to_haproxy(const struct mesh_server *server)
 {
-    s->servers_n = wanted;
+    return server->told != MESH_TOLD_NOTHING || server->shown_until_s;
+}
+
+/* What was known of a server stays so. One that changed its place is another one: the former has to leave first. */
+static void carry_over(struct mesh_service *s, const struct mesh_service *former, uint32_t listed)
+{
+    s->servers_n = listed;
     for (uint32_t i = 0; i < former->servers_n; i++) {
         const struct mesh_server *old = &former->servers[i];
         struct mesh_server key = {.id = old->id}, *now = NULL;
 
-        if (wanted)
-            now = bsearch(&key, s->servers, wanted, sizeof(key), compare_servers);
+        if (listed)
+            now = bsearch(&key, s->servers, listed, sizeof(key), compare_servers);
         if (now) {
+            now->number = old->number;
             now->told_weight = old->told_weight;
             now->told_limit = old->told_limit;
             now->told = old->told;
             now->failed = old->failed;
             now->shown_until_s = old->shown_until_s;
-            now->back = old->back || !old->wanted;
+            now->back =
+                old->back || (!old->wanted && (old->told != MESH_TOLD_NOTHING || old->failed));
         }
         if (now && old->wanted) { /* else it begins anew: another process, most often */
             now->weight = old->weight;
@@ -179,18 +199,79 @@ static void carry_over(struct mesh_service *s, const struct mesh_service *former
             now->standing = old->standing;
             now->best_us = old->best_us;
             now->in_hand_milli = old->in_hand_milli;
+            now->needed_ms = old->needed_ms;
             now->bad_ppm = old->bad_ppm;
         }
-        if (now || old->told == MESH_TOLD_NOTHING)
+        if (now || !is_known_to_haproxy(old))
             continue;
         struct mesh_server *left = &s->servers[s->servers_n++];
 
         *left = *old;
         left->addr = arena_bytes(&s->mem, old->addr);
-        left->wanted = false;
+        left->wanted = left->in_transition = false;
     }
-    if (s->servers_n > wanted)
+    if (s->servers_n > listed)
         qsort(s->servers, s->servers_n, sizeof(*s->servers), compare_servers);
+}
+
+/* If only ejected servers are left in a backend, it would answer 503 until steering has looked at it again. */
+static void readmit_last_servers(struct mesh_service *s)
+{
+    bool has_weight[1 + MESH_SPEC_TRAFFIC_MAX_ITEMS] = {0};
+
+    for (uint32_t i = 0; i < s->servers_n; i++) {
+        if (s->servers[i].wanted && s->servers[i].weight)
+            has_weight[s->servers[i].trial] = true;
+    }
+    for (uint32_t i = 0; i < s->servers_n; i++) {
+        if (s->servers[i].wanted && s->servers[i].share && !has_weight[s->servers[i].trial])
+            s->servers[i].weight = MESH_WEIGHT;
+    }
+}
+
+struct numbering {
+    struct mesh_server *server;
+    bool fixed; /* HAProxy may know it by this number */
+};
+
+static int compare_numbers(const void *a, const void *b)
+{
+    const struct numbering *x = a, *y = b;
+
+    if (x->server->number != y->server->number)
+        return x->server->number < y->server->number ? -1 : 1;
+    if (x->fixed != y->fixed)
+        return x->fixed ? -1 : 1;
+    return compare_servers(x->server, y->server);
+}
+
+/* A number is a hash of the id, so that all hosts have the same ring for `balance: hash`. HAProxy refuses two servers
+ * with one number, so a new server takes the next free one. */
+static void number_servers(struct mesh_service *s)
+{
+    struct numbering *all = mem_alloc((s->servers_n + 1) * sizeof(*all));
+    bool changed = false;
+
+    for (uint32_t i = 0; i < s->servers_n; i++) {
+        struct mesh_server *server = &s->servers[i];
+
+        all[i] = (struct numbering){server, server->number != 0};
+        if (!server->number)
+            server->number =
+                (uint32_t)(draw_hash(server->id.b, sizeof(server->id.b)) % INT32_MAX) + 1;
+        changed = changed || !all[i].fixed;
+    }
+    while (changed) {
+        changed = false;
+        qsort(all, s->servers_n, sizeof(*all), compare_numbers);
+        for (uint32_t i = s->servers_n - 1; i > 0; i--) {
+            if (all[i].server->number != all[i - 1].server->number)
+                continue;
+            all[i].server->number = all[i].server->number % INT32_MAX + 1;
+            changed = true;
+        }
+    }
+    mem_free(all);
 }
 
 static bool same_place(const struct mesh_service *a, const struct mesh_service *b)
@@ -198,7 +279,7 @@ static bool same_place(const struct mesh_service *a, const struct mesh_service *
     for (uint32_t i = 0; i < a->servers_n; i++) {
         const struct mesh_server *now = &a->servers[i], *old = mesh_server(b, &now->id);
 
-        if (now->wanted && old && old->told != MESH_TOLD_NOTHING &&
+        if ((now->wanted || now->in_transition) && old && is_known_to_haproxy(old) &&
             (old->port != now->port || old->trial != now->trial || old->tls != now->tls ||
              !bytes_equal(old->addr, now->addr)))
             return false;
@@ -277,7 +358,7 @@ static bool same_callers(const struct mesh_service *a, const struct mesh_service
 static void take_service(struct mesh *m, const struct lookup_service *about,
                          const struct lookup_mesh *how)
 {
-    struct mesh_service *former = mesh_find(m, about->name), none = {0};
+    struct mesh_service *former = find_any(m, about->name), none = {0};
     struct mesh_service *s = mem_alloc(sizeof(*s));
 
     s->name = arena_bytes(&s->mem, about->name);
@@ -287,14 +368,19 @@ static void take_service(struct mesh *m, const struct lookup_service *about,
     copy_callers(s, how);
     const struct mesh_service *old = former ? former : &none;
 
-    s->servers = arena_array(&s->mem, about->endpoints_n + old->servers_n, sizeof(*s->servers));
+    s->servers = arena_array(&s->mem, about->endpoints_n + about->failing_n + old->servers_n,
+                             sizeof(*s->servers));
     carry_over(s, old, list_endpoints(s, about, s->servers));
+    readmit_last_servers(s);
+    number_servers(s);
     (void)find_tls(m, s);
-    s->configured = old->configured && same_spec(&s->spec, &old->spec) && same_callers(s, old) &&
-                    bytes_equal(s->address, old->address) && bytes_equal(s->relay, old->relay) &&
-                    same_place(s, old);
     s->held = how->held;
-    s->configured = s->configured && s->held == old->held;
+    bool same = same_spec(&s->spec, &old->spec) && same_callers(s, old) && s->held == old->held &&
+                bytes_equal(s->address, old->address) && bytes_equal(s->relay, old->relay);
+
+    if (same && old->refusal.len)
+        s->refusal = arena_bytes(&s->mem, old->refusal);
+    s->configured = old->configured && same && same_place(s, old);
     s->answers = old->answers && s->configured;
     s->numbers = old->numbers;
     s->numbers.active = true;
@@ -306,18 +392,18 @@ static void take_service(struct mesh *m, const struct lookup_service *about,
     }
     take_verdict(s, how);
     s->seen = true;
-    m->renewed = m->renewed || !s->configured;
+    m->renewed = m->renewed || (!s->configured && !s->refusal.len);
     if (former)
         drop(m, former);
-    TREE_INSERT(mesh_services, &m->services, s);
+    TREE_INSERT(mesh_services, tree_of(m, s), s);
 }
 
 /* All has been told again: what was not is there no more. */
-static void drop_unseen(struct mesh *m)
+static void drop_unseen(struct mesh *m, struct mesh_services *tree)
 {
     struct mesh_service *s, *next;
 
-    TREE_FOREACH_SAFE(s, mesh_services, &m->services, next)
+    TREE_FOREACH_SAFE(s, mesh_services, tree, next)
     {
         if (s->seen)
             continue;
@@ -334,6 +420,8 @@ void mesh_take(struct mesh *m, const struct effect_lookup *e)
     if (e->anew) {
         TREE_FOREACH (s, mesh_services, &m->services)
             s->seen = false;
+        TREE_FOREACH (s, mesh_services, &m->excluded)
+            s->seen = false;
     }
     for (uint32_t i = 0; i < e->services_n; i++) {
         const struct lookup_mesh *how = next < e->mesh_n ? &e->mesh[next] : NULL;
@@ -349,14 +437,16 @@ void mesh_take(struct mesh *m, const struct effect_lookup *e)
         next += is_in;
         if (is_in) {
             take_service(m, &about, how);
-        } else if ((s = mesh_find(m, about.name)) != NULL) {
+        } else if ((s = find_any(m, about.name)) != NULL) {
             drop(m, s);
             m->renewed = true;
         }
         arena_deinit(&mem);
     }
-    if (e->whole)
-        drop_unseen(m);
+    if (e->whole) {
+        drop_unseen(m, &m->services);
+        drop_unseen(m, &m->excluded);
+    }
 }
 
 void mesh_trust(struct mesh *m, const struct effect_mesh_trust *e)
@@ -364,6 +454,8 @@ void mesh_trust(struct mesh *m, const struct effect_mesh_trust *e)
     struct mesh_service *s;
 
     m->renewed = mesh_tls_take(&m->tls, e) || m->renewed;
+    TREE_FOREACH (s, mesh_services, &m->excluded)
+        (void)find_tls(m, s);
     TREE_FOREACH (s, mesh_services, &m->services) {
         if (!find_tls(m, s))
             continue;

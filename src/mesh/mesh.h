@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/histogram.h"
 #include "base/tree.h"
+#include "mesh/haproxy_https.h"
 #include "mesh/mesh_relay.h"
 #include "mesh/mesh_tls.h"
 #include "wire/effect.h"
@@ -33,9 +34,11 @@ struct mesh_server {
     bool tunneled;       /* it has a private address: WireGuard encrypts in place of TLS */
     struct bytes addr;   /* of the service's arena */
     uint16_t port;
-    uint32_t share; /* its weight as the registry has it, LOOKUP_WEIGHT for most */
-    uint32_t trial; /* 0, or one more than the service's trial that it is of */
-    bool wanted;    /* it is healthy, as far as the registry knows */
+    uint32_t number;    /* HAProxy's id for it, unique within the service */
+    uint32_t share;     /* its weight as the registry has it, LOOKUP_WEIGHT for most */
+    uint32_t trial;     /* 0, or one more than the service's trial that it is of */
+    bool wanted;        /* it is healthy, as far as the registry knows */
+    bool in_transition; /* not wanted, but open to other hosts: see haproxy_tls.h */
 
     uint32_t weight; /* what it is to have, 0 to MESH_WEIGHT_MAX, */
     uint32_t limit;  /* and so many requests at once; 0: any */
@@ -54,6 +57,7 @@ struct mesh_server {
     uint32_t least_us;       /* and what the quickest of them took */
     uint32_t best_us;        /* the same when it had little to do */
     uint32_t in_hand_milli;  /* requests at once, on average */
+    uint32_t needed_ms;      /* when that was last half of its limit or more */
 };
 
 /* Of those requests to a service that were its trial's, or nobody's trial. They fade, see mesh_status_window(). */
@@ -104,11 +108,12 @@ struct mesh_service {
     struct mesh_server *servers; /* in the order of their ids */
     uint32_t servers_n;
     struct mesh_numbers numbers;
-    bool held;        /* it is scaled to zero and back: who asks for it waits (haproxy_hold.h) */
-    bool seen;        /* since the registry began to tell all again */
-    bool configured;  /* HAProxy's file has it as it is */
-    bool answers;     /* and its present worker has read that */
-    struct arena mem; /* of all that is above; made again for each change */
+    bool held;       /* it is scaled to zero and back: who asks for it waits (haproxy_hold.h) */
+    bool seen;       /* since the registry began to tell all again */
+    bool configured; /* HAProxy's file has it as it is */
+    bool answers;    /* and its present worker has read that */
+    struct bytes refusal; /* HAProxy's message, while it is excluded (exclusion.h) */
+    struct arena mem;     /* of all that is above; made again for each change */
 };
 
 static inline int mesh_service_compare(const struct mesh_service *a, const struct mesh_service *b)
@@ -119,10 +124,19 @@ static inline int mesh_service_compare(const struct mesh_service *a, const struc
 TREE_HEAD(mesh_services, mesh_service);
 TREE_FUNCTIONS(mesh_services, mesh_service, by_name, mesh_service_compare)
 
+struct mesh_ingress {                      /* see haproxy_ingress.h */
+    struct buf trusted;                    /* the proxies, one per line */
+    int64_t healthy_until_s, told_until_s; /* wall clock */
+    bool configured;                       /* HAProxy's configuration has the ingress */
+};
+
 struct mesh { /* a zeroed one is valid and empty */
     struct mesh_services services;
+    struct mesh_services excluded; /* not in HAProxy's configuration, see exclusion.h */
     struct mesh_tls tls;
     struct mesh_relay relay;
+    struct mesh_ingress ingress;
+    struct mesh_https https;
     bool
         renewed; /* a service came, went or has another address or `spec`: the file is to be written and read */
 };

@@ -5,6 +5,7 @@
 #include "mesh/haproxy_tls.h"
 #include "mesh/rollouts.h"
 #include "mesh/trials.h"
+#include "wire/text.h"
 
 void mesh_status_window(struct mesh *m)
 {
@@ -73,9 +74,16 @@ static void fill(struct mesh_info *ret, const struct mesh_service *s, uint32_t n
     ret->falls_back = !ret->endpoints_n && (s->spec.fallback.len || s->spec.answer.status);
 }
 
-static struct bytes first(struct bytes text, size_t most)
+static struct mesh_info about_excluded(const struct mesh_service *s, struct arena *mem)
 {
-    return bytes_of(text.data, text.len < most ? text.len : most);
+    const char *text = arena_printf(
+        mem, "it is left out of the mesh, because HAProxy refuses its configuration: " BYTES_FMT,
+        BYTES_ARG(s->refusal));
+
+    return (struct mesh_info){.service = s->name,
+                              .address = s->address,
+                              .problem =
+                                  wire_text_make(mem, bytes_str(text), MESH_INFO_PROBLEM_MAX)};
 }
 
 void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_trouble *trouble,
@@ -86,17 +94,22 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
     struct mesh_status status = {
         .services = list,
         .goes_on = trouble->problem && trouble->goes_on,
-        .certificates = first(trouble->certificates, MESH_STATUS_CERTIFICATES_MAX),
+        .certificates = wire_text_make(&mem, trouble->certificates, MESH_STATUS_CERTIFICATES_MAX),
         .https = trouble->certificates.len && trouble->https,
+        .ingress = wire_text_make(&mem, trouble->ingress, MESH_STATUS_INGRESS_MAX),
     };
     struct mesh_service *s;
 
     if (trouble->problem)
-        status.problem = first(bytes_str(trouble->problem), MESH_STATUS_PROBLEM_MAX);
+        status.problem = wire_text_make(&mem, bytes_str(trouble->problem), MESH_STATUS_PROBLEM_MAX);
     if (m->tls.taken)
         status.entry = bytes_str(arena_printf(
             &mem, "another program has port %u of " BYTES_FMT ", by which they would come in",
             HAPROXY_TLS_PORT, BYTES_ARG(buf_bytes(&m->tls.bind))));
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->excluded) {
+        if (status.services_n < MESH_STATUS_SERVICES_MAX_ITEMS)
+            list[status.services_n++] = about_excluded(s, &mem);
+    }
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
         if (status.services_n < MESH_STATUS_SERVICES_MAX_ITEMS)
             fill(&list[status.services_n++], s, now_ms, &mem);

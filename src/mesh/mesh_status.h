@@ -12,6 +12,7 @@ struct mesh_trouble {
     bool goes_on;              /* as before */
     struct bytes certificates; /* what is wrong with those for the outside; empty: nothing */
     bool https;                /* HAProxy has the former ones still */
+    struct bytes ingress;      /* which port of the ingress cannot be opened; empty: none */
 };
 
 /* Encoded. */

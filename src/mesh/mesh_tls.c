@@ -17,6 +17,7 @@ void mesh_tls_deinit(struct mesh_tls *t)
     drop(t, n);
     buf_deinit(&t->bind);
     buf_deinit(&t->here);
+    mem_free(t->departed);
     keys_wipe(&t->authority, sizeof(t->authority));
 }
 

@@ -26,6 +26,11 @@ static inline int mesh_node_compare(const struct mesh_node *a, const struct mesh
 TREE_HEAD(mesh_nodes, mesh_node);
 TREE_FUNCTIONS(mesh_nodes, mesh_node, by_id, mesh_node_compare)
 
+struct mesh_departed {
+    struct ulid instance;
+    int64_t until_s; /* wall clock */
+};
+
 struct mesh_tls { /* a zeroed one is valid: there are no certificates, and nothing is encrypted */
     bool on;
     bool
@@ -35,12 +40,14 @@ struct mesh_tls { /* a zeroed one is valid: there are no certificates, and nothi
     bool behind; /* or too many for that, so that it has to read them: in batches (reloads.h) */
     struct buf bind, here; /* where others come in, and where the instances of this host are */
     struct mesh_nodes nodes;
-    int64_t host_until_s; /* when this host's own certificate is to be renewed */
+    int64_t host_until_s;           /* when this host's own certificate is to be renewed */
+    struct mesh_departed *departed; /* instances whose ports HAProxy still has, oldest first */
+    uint32_t departed_n;
 };
 
 void mesh_tls_deinit(struct mesh_tls *t);
 
-/* HAProxy takes the certificates of so many at once (its buffers have 16 KiB); of more it reads a file. */
+/* HAProxy takes the certificates of so many at once (its buffers may have only 16 KiB); of more it reads a file. */
 #define MESH_TLS_TOLD_BYTES 15000
 
 /* True: others count now than before, and HAProxy has to read its file at once. Where some came and nothing else

@@ -248,6 +248,16 @@ static void limit(const struct mesh_service *s, struct mesh_server *server)
                            STEERING_LIMIT_MIN, STEERING_LIMIT_MAX);
 }
 
+/* HAProxy counts WebSockets and streams against a limit, while only completed requests are measured here. If they hold
+ * its places, nothing completes that could raise it. */
+static void expire_limit(struct mesh_server *server, uint32_t now_ms)
+{
+    if (!server->limit || server->in_hand_milli >= server->limit * MILLI / 2)
+        server->needed_ms = now_ms;
+    else if (now_ms - server->needed_ms >= STEERING_UNUSED_MS)
+        server->limit = 0;
+}
+
 /* ---- settling ---- */
 
 static void judge(struct mesh_server *server, const struct all *all, uint32_t now_ms)
@@ -277,8 +287,11 @@ static void settle_group(struct mesh_service *s, uint32_t trial, uint32_t now_ms
 
         if (differs(weight, server->weight))
             server->weight = weight;
-        if (s->spec.kind == MESH_KIND_HTTP && s->spec.balance == BALANCING_ADAPTIVE)
+        expire_limit(server, now_ms);
+        if (s->spec.sheds_load)
             limit(s, server);
+        else
+            server->limit = 0;
     }
 }
 

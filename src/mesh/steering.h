@@ -16,7 +16,8 @@
  *
  * Limits: an endpoint that has much in hand, and whose quickest answers take twice as long as with little, is
  * overloaded. It gets so many requests at once as it can do (Netflix's gradient limits), and those that find no place
- * within 100 ms are refused. `mesh: http` with `balance: adaptive` only; others are not limited.
+ * within 100 ms are refused. This needs `shed_load: true`, because an endpoint that serves only its slow pages looks
+ * the same. A limit is removed when completed requests have used less than half of it for STEERING_UNUSED_MS.
  *
  * Retries have a budget (balance/budget.h), so that a service that fails is not buried under them: when it is used up
  * only connections that fail are tried again for STEERING_BARE_MS.
@@ -29,7 +30,8 @@
 #define STEERING_IDLE_MS   60000 /* until nothing has been asked for so long */
 #define STEERING_BARE_MS   10000
 #define STEERING_FULL_MS   5000 /* after the last refusal limits may go */
-#define STEERING_LIMIT     20   /* the first one, at most */
+#define STEERING_UNUSED_MS 2000
+#define STEERING_LIMIT     20 /* the first one, at most */
 #define STEERING_LIMIT_MIN 4
 #define STEERING_LIMIT_MAX 200
 

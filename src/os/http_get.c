@@ -1,9 +1,12 @@
 #include "os/http_get.h"
+#include "base/ipaddr.h"
 #include "base/mem.h"
 #include "os/clock.h"
+#include "os/listen.h"
 #include <curl/curl.h>
 #include <dlfcn.h>
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -175,6 +178,18 @@ void http_get_free(struct http_get *h)
     mem_free(h); /* the library stays: others of its libraries cannot be unloaded safely */
 }
 
+static curl_socket_t open_unless_link_local(void *arg, curlsocktype purpose,
+                                            struct curl_sockaddr *to)
+{
+    char text[INET6_ADDRSTRLEN];
+    (void)arg;
+    (void)purpose;
+    listen_address(text, sizeof text, &to->addr);
+    if (ipaddr_scope(bytes_str(text)) == IPADDR_LINK_LOCAL)
+        return CURL_SOCKET_BAD;
+    return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+}
+
 /* What this asks, beside what all have in common. */
 static void set_question(struct http_get *h, struct request *r, const struct http_question *q)
 {
@@ -206,6 +221,8 @@ static void set_question(struct http_get *h, struct request *r, const struct htt
         c->easy_setopt(r->easy, CURLOPT_HTTP_VERSION, version);
     if (q->connect_only)
         c->easy_setopt(r->easy, CURLOPT_CONNECT_ONLY, 1L);
+    if (q->no_link_local)
+        c->easy_setopt(r->easy, CURLOPT_OPENSOCKETFUNCTION, open_unless_link_local);
 }
 
 void *http_get_start(struct http_get *h, const struct http_question *q, void *owner,

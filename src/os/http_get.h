@@ -25,6 +25,7 @@ struct http_question { /* borrowed until http_get_start() returns */
     bool unverified;        /* whatever the certificate says */
     bool http2;             /* from the first byte on */
     bool connect_only;      /* nothing is asked: see connected */
+    bool no_link_local;     /* a name that resolves to a link-local address is not connected to */
 };
 
 struct http_result { /* texts until the next call of http_get_result() */

@@ -281,6 +281,7 @@ static void dispatch(struct peer *p, struct turn *t, const struct event *event, 
     case EVENT_MEASURE:
         control_measure(p->control, t, &event->measure);
         break;
+    case EVENT_ACME:
     case EVENT_MENDED:
     case EVENT_NOTIFIED:
         control_acted(p->control, t, event);

@@ -86,6 +86,7 @@ void peer_start(struct peer *p, const struct event *event)
     if (!s->insecure)
         owners_start(p->state, s->sign_secret);
     struct turn t = peer_turn(p, event);
+    control_remember(p->control, &s->node);
     gossip_start(p->gossip, &t, s);
     control_start(p->control, &t, s);
     restore_start(p->restore, &t, s, local(s, RESTORE_LOCAL));

@@ -3,7 +3,8 @@
 #include "runner/call.h"
 #include "runner/child.h"
 #include "runner/end.h"
-#include "runner/secrets.h"
+#include "runner/isolation.h"
+#include "runtime/root_env.h"
 #include "runtime/rundir.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -43,7 +44,7 @@ static void read_told(struct check *c)
 struct plan {
     const struct child_user *who;
     const char *dir;
-    char **argv;
+    char **argv, **env;
     uint64_t open_files;
     pid_t parent;
 };
@@ -58,11 +59,27 @@ static int become_program(void *arg)
     }
     const char *wrong = child_settle(p->who, p->dir, p->open_files, p->parent);
     if (wrong == NULL) {
+        environ = p->env; /* execvp() looks for the program in its PATH */
         execvp(p->argv[0], p->argv);
         wrong = p->argv[0];
     }
     fprintf(stderr, "kith-run: %s: %s\n", wrong, strerror(errno));
     _exit(127);
+}
+
+/* An interactive command needs TERM. */
+static char **program_env(struct arena *mem)
+{
+    char **env = root_env_of_service(environ, mem);
+    size_t n = 0;
+    bool complete = !isatty(0);
+    for (; env[n] != NULL; n++)
+        complete = complete || strncmp(env[n], "TERM=", strlen("TERM=")) == 0;
+    if (complete)
+        return env;
+    char **more = memcpy(arena_array(mem, n + 2, sizeof *more), env, n * sizeof *env);
+    more[n] = arena_printf(mem, "TERM=xterm");
+    return more;
 }
 
 /* Takes all that have ended. False: nobody is left. */
@@ -112,21 +129,28 @@ int check_run(const char *user, const char *dir, char **argv)
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_PDEATHSIG, SIGRTMIN);
     read_told(&c);
-    if (isatty(0))
-        setenv("TERM", "xterm", /* overwrite= */ 0);
     if (child_find_user(user, &who, why, sizeof why) != 0) {
         fprintf(stderr, "kith-run: %s\n", why);
         return 127;
     }
-    if (!secrets_join()) {
-        fprintf(stderr, "kith-run: cannot reach the instance's secrets: %s\n", strerror(errno));
+    if (!isolation_join()) {
+        fprintf(stderr, "kith-run: cannot enter the instance's mount namespace: %s\n",
+                strerror(errno));
         return 127;
     }
     if (getppid() != parent)
         return 127;
-    struct plan plan = {
-        .who = &who, .dir = dir, .argv = argv, .open_files = c.open_files, .parent = getpid()};
+    struct arena mem = {0};
+    char **own = environ; /* the child's is the same variable */
+    struct plan plan = {.who = &who,
+                        .dir = dir,
+                        .argv = argv,
+                        .env = program_env(&mem),
+                        .open_files = c.open_files,
+                        .parent = getpid()};
     c.end.first = child_clone(become_program, &plan);
+    environ = own;
+    arena_deinit(&mem);
     if (c.end.first < 0) {
         fprintf(stderr, "kith-run: cannot fork: %s\n", strerror(errno));
         return 127;

@@ -1,6 +1,8 @@
 #include "runner/child.h"
 #include "base/mem.h"
+#include "base/own_user.h"
 #include "runner/fetch.h"
+#include "runner/handover.h"
 #include "runner/user.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -43,7 +45,11 @@ static bool read_ids(const char *text, struct child_user *ret)
 int child_find_user(const char *user, struct child_user *ret, char *why, size_t why_size)
 {
     *ret = (struct child_user){.uid = geteuid(), .gid = getegid()};
-    if (user[0] == '\0' || read_ids(user, ret))
+    uint32_t id = own_user_parse(bytes_str(user));
+    if (id != 0 && geteuid() == 0)
+        *ret = (struct child_user){
+            .change = true, .uid = id, .gid = id, .groups = {id}, .groups_n = 1};
+    if (id != 0 || user[0] == '\0' || read_ids(user, ret))
         return 0;
     gid_t own = ret->gid;
     if (user_ask(user, ret) != 0) {
@@ -67,6 +73,8 @@ static const char *become(const struct child_user *who)
     if (setgroups((size_t)who->groups_n, who->groups) < 0 || setgid(who->gid) < 0 ||
         setuid(who->uid) < 0)
         return "cannot become the user";
+    if (own_user_is(who->uid) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
+        return "cannot give up new privileges";
     return NULL;
 }
 
@@ -98,21 +106,36 @@ static void make_all(const char *dir)
     umask(022);
 }
 
-int child_make_folder(const char *dir, const struct child_user *who, char *why, size_t why_size)
+/* A directory that changes its owner is closed to all other users. */
+static int make_folder(const char *dir, uid_t uid, gid_t gid, bool with_files, char *why,
+                       size_t why_size)
 {
+    struct stat st;
     int fd = open_folder(dir); /* it is there but for the first time */
     if (fd < 0) {
         make_all(dir);
         fd = open_folder(dir);
     }
-    struct stat st;
-    int rc = fd < 0 || fstat(fd, &st) < 0 ||
-             (st.st_uid != who->uid && fchown(fd, who->uid, who->gid) < 0);
-    if (rc != 0)
+    bool failed = fd < 0 || fstat(fd, &st) < 0;
+    int rc = !failed && with_files ? handover_run(fd, dir, uid, gid, why, why_size) : 0;
+    if (failed ||
+        (rc == 0 && st.st_uid != uid && (fchown(fd, uid, gid) < 0 || fchmod(fd, 0700) < 0))) {
         snprintf(why, why_size, "cannot make the data folder %s: %s", dir, strerror(errno));
+        rc = CHILD_HOST;
+    }
     if (fd >= 0)
         close(fd);
     return rc;
+}
+
+int child_make_folder(const char *dir, const struct child_user *who, char *why, size_t why_size)
+{
+    return make_folder(dir, who->uid, who->gid, /* with_files= */ true, why, why_size);
+}
+
+int child_make_root_folder(const char *dir, char *why, size_t why_size)
+{
+    return make_folder(dir, /* uid= */ 0, /* gid= */ 0, /* with_files= */ false, why, why_size);
 }
 
 /* exec() ends handlers, and what ignores a signal stays: SIGPIPE of this program, and two of libc's that posix_spawn()
@@ -250,10 +273,11 @@ static int become_program(void *arg)
     return 127;
 }
 
-/* It runs functions, and watches the servers of the message bus. */
+/* kith-bus runs functions and watches the servers of the message bus; kith-run holds floating addresses. */
 static bool is_own(const struct run_intent *in)
 {
-    return in->argv_n > 0 && bytes_equal_str(in->argv[0], "kith-bus");
+    return in->argv_n > 0 &&
+           (bytes_equal_str(in->argv[0], "kith-bus") || bytes_equal_str(in->argv[0], "kith-run"));
 }
 
 static char **make_argv(const struct run_intent *in, struct arena *mem)
@@ -262,7 +286,7 @@ static char **make_argv(const struct run_intent *in, struct arena *mem)
     for (uint32_t i = 0; i < in->argv_n; i++)
         argv[i] = arena_str(mem, in->argv[i]);
     if (is_own(in))
-        argv[0] = fetch_beside(mem, "kith-bus");
+        argv[0] = fetch_beside(mem, argv[0]);
     return argv;
 }
 
@@ -316,9 +340,8 @@ int child_start(const struct run_intent *intent, const struct confined *confined
                         .confined = confined};
     plan.dir = intent->data_dir.len > 0 ? arena_str(&mem, intent->data_dir) : "/";
     int rc = child_user_of(intent, &plan.who, why, why_size) != 0 ? CHILD_WRONG : 0;
-    if (rc == 0 && intent->data_dir.len > 0 &&
-        child_make_folder(plan.dir, &plan.who, why, why_size) != 0)
-        rc = CHILD_HOST;
+    if (rc == 0 && intent->data_dir.len > 0)
+        rc = child_make_folder(plan.dir, &plan.who, why, why_size);
     if (rc == 0)
         rc = spawn(&plan, ret_pid, ret_output, why, why_size);
     arena_deinit(&mem);

@@ -33,7 +33,7 @@ struct child_user {
     int groups_n;
 };
 
-/* By name, or as daemon/user_ids.h has it. 0, or 1 and *why says what is wrong. */
+/* By name, or as daemon/user_ids.h or base/own_user.h has it. 0, or 1 and *why says what is wrong. */
 int child_find_user(const char *user, struct child_user *ret, char *why, size_t why_size);
 /* The user of an intent. */
 int child_user_of(const struct run_intent *intent, struct child_user *ret, char *why,
@@ -44,8 +44,10 @@ int child_user_of(const struct run_intent *intent, struct child_user *ret, char 
 pid_t child_clone(int (*program)(void *arg), void *arg);
 
 /* Makes DATA/data/SERVICE/SLOT: the folders above can be passed through by anybody, the last one is the user's alone.
- * 0, or 1 and *why says what is wrong. */
+ * Existing files are handed over (handover.h). As child_start(). */
 int child_make_folder(const char *dir, const struct child_user *who, char *why, size_t why_size);
+/* The same for a container: the directory is root's, and the files in it keep their owners. */
+int child_make_root_folder(const char *dir, char *why, size_t why_size);
 
 /* What went wrong with this errno may well go right on another host. */
 bool child_is_of_host(int error);

@@ -7,6 +7,7 @@
 #include "runner/child.h"
 #include "runner/devices.h"
 #include "runner/fetch.h"
+#include "runner/isolation.h"
 #include "runner/mounts.h"
 #include "runner/network.h"
 #include "runner/secrets.h"
@@ -21,7 +22,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <sched.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -126,8 +126,8 @@ static int make_folder(struct start *s)
 {
     struct stat root;
     clean(s);
-    mkdir(arena_printf(s->mem, "%s/boxes", s->data), 0711);
-    if (mkdir(s->box->dir, 0711) != 0 ||
+    mkdir(arena_printf(s->mem, "%s/boxes", s->data), 0700);
+    if (mkdir(s->box->dir, 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/root", s->box->dir), 0755) != 0 ||
         mkdir(arena_printf(s->mem, "%s/" CONTAINER_ETC, s->box->dir), 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/runc", s->box->dir), 0755) != 0)
@@ -161,8 +161,8 @@ static int mount_root(const struct start *s)
                                 arena_printf(s->mem, "%s/" IMAGES_LINKS, s->box->dir)) != 0)
         return fail(s, CHILD_HOST, s->box->dir);
     int rc = 0, before = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
-        chdir(s->box->dir) != 0 || mount("kith", "root", "overlay", 0, options) != 0)
+    if (!isolation_unshare() || chdir(s->box->dir) != 0 ||
+        mount("kith", "root", "overlay", 0, options) != 0)
         rc = fail(s, CHILD_HOST, "cannot mount the container's files");
     if (before < 0 || fchdir(before) != 0)
         rc = rc != 0 ? rc : fail(s, CHILD_HOST, "cannot go back");
@@ -456,6 +456,7 @@ int box_make(struct box *b, const char *dir, const struct run_intent *intent, in
     b->direct = container_is_direct(&intent->container);
     s.order = (struct fetch_order){.store = arena_printf(&b->mem, "%s/images", s.data),
                                    .reference = image_reference_of(&intent->container, &b->mem),
+                                   .login = runsecrets_value(b->secrets, intent->container.login),
                                    .most_bytes = intent->image_bytes,
                                    .signals = signals,
                                    .tell = tell};

@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -18,11 +19,16 @@
 
 #define TOLD_MAX 400 /* what kithd is told is shorter than RUNDIR_REPORT_MAX */
 
-char *fetch_beside(struct arena *mem, const char *program)
+static char self[PATH_MAX];
+
+void fetch_locate(void)
 {
-    char self[PATH_MAX];
     ssize_t len = readlink("/proc/self/exe", self, sizeof self - 1);
     self[len > 0 ? len : 0] = '\0';
+}
+
+char *fetch_beside(struct arena *mem, const char *program)
+{
     char *slash = strrchr(self, '/');
     return arena_printf(mem, "%.*s/%s", slash != NULL ? (int)(slash - self) : 0, self, program);
 }
@@ -117,6 +123,14 @@ static int bring(char *const argv[], int signals, fetch_tell *tell, char *why, s
                                                                               : CHILD_HOST;
 }
 
+void fetch_confine(const struct run_intent *intent)
+{
+    char mark[16];
+    snprintf(mark, sizeof mark, "%" PRIu32, intent->network.mark);
+    if (intent->network.mark != 0)
+        setenv(IMAGES_MARK, mark, /* overwrite= */ 1);
+}
+
 int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
                 size_t why_size)
 {
@@ -129,7 +143,10 @@ int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *me
             futimens(ret->lock_fd, NULL);
             return 0;
         }
+        if (o->login.len > 0)
+            setenv(IMAGES_LOGIN, arena_str(mem, o->login), /* overwrite= */ 1);
         int rc = bring(argv, o->signals, o->tell, why, why_size);
+        unsetenv(IMAGES_LOGIN);
         if (rc != 0)
             return rc;
     }

@@ -5,6 +5,8 @@
 
 /* The path of a program that lies beside this one. */
 char *fetch_beside(struct arena *mem, const char *program);
+/* Has to come first. From another mount namespace, /proc/self/exe reads as a path outside of a chroot. */
+void fetch_locate(void);
 
 /* Tells kithd what an instance that does not run yet waits for. */
 typedef void fetch_tell(const char *text);
@@ -12,10 +14,14 @@ typedef void fetch_tell(const char *text);
 struct fetch_order {
     const char *store;
     struct bytes reference;
+    struct bytes login; /* see wire/registry_login.h; empty: none */
     uint64_t most_bytes;
     int signals; /* a signalfd: any that kithd sends calls it off */
     fetch_tell *tell;
 };
+
+/* From now on an artifact is fetched with no more reach than this service has in private networks. */
+void fetch_confine(const struct run_intent *intent);
 
 /* 0: it is there and held; what *ret points to lies in mem. Else as child_start(). */
 int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,

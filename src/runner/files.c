@@ -1,51 +1,18 @@
 #include "runner/files.h"
 
+#include "runtime/beneath.h"
 #include "runtime/runfiles.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define ASIDE       ".kith-new"
 #define MODE        0644
 #define FOLDER_MODE 0755
-
-/* A folder below `base`, or -1 with errno. */
-static int open_folder(const struct files *f, int base, const char *path)
-{
-    struct open_how how = {.flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC,
-                           .resolve =
-                               f->boxed ? RESOLVE_IN_ROOT : RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
-    return (int)syscall(SYS_openat2, base, path, &how, sizeof how);
-}
-
-/* The folder that the file is to lie in, with all above it, made where they are missing. Always from `base` on, since a
- * link in between may begin there again. -1 with errno. */
-static int open_parent(const struct files *f, int base, char *path)
-{
-    int above = open_folder(f, base, ".");
-    for (char *slash = strchr(path, '/'); above >= 0 && slash != NULL;
-         slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        const char *last = strrchr(path, '/');
-        int next = open_folder(f, base, path);
-        last = last != NULL ? last + 1 : path;
-        if (next < 0 && errno == ENOENT && mkdirat(above, last, FOLDER_MODE) == 0 &&
-            fchownat(above, last, f->who.uid, f->who.gid, AT_SYMLINK_NOFOLLOW) == 0)
-            next = open_folder(f, base, path);
-        int why = errno;
-        *slash = '/';
-        close(above);
-        above = next;
-        errno = why;
-    }
-    return above;
-}
 
 /* 0, or 1 with errno. */
 static int fill(const struct files *f, const struct file_spec *file, int fd)
@@ -80,12 +47,16 @@ static int put_into(const struct files *f, const struct file_spec *file, int par
 /* 0, or as child_start(). */
 static int put(const struct files *f, const struct file_spec *file, char *why, size_t why_size)
 {
+    const struct beneath_owner owner = {f->who.uid, f->who.gid, FOLDER_MODE};
     char path[FILE_SPEC_PATH_MAX + 1];
+    const char *name = NULL;
     snprintf(path, sizeof path, BYTES_FMT, BYTES_ARG(file->path));
-    char *below = path + (path[0] == '/'), *last = strrchr(below, '/');
     int base = open(f->folder, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    int parent = base >= 0 ? open_parent(f, base, below) : -1;
-    int rc = parent < 0 || put_into(f, file, parent, last != NULL ? last + 1 : below) != 0;
+    int parent = base >= 0
+                     ? beneath_make_parent(base, path, &owner,
+                                           f->boxed ? BENEATH_IN_ROOT : BENEATH_NO_LINKS, &name)
+                     : -1;
+    int rc = parent < 0 || put_into(f, file, parent, name) != 0;
     if (rc != 0) {
         rc = child_is_of_host(errno) ? CHILD_HOST : CHILD_WRONG;
         snprintf(why, why_size, "cannot write its file %s: %s", path, strerror(errno));
@@ -112,9 +83,8 @@ int files_begin(struct files *f, const struct run_intent *intent, char *why, siz
     snprintf(f->folder, sizeof f->folder, BYTES_FMT, BYTES_ARG(intent->data_dir));
     if (child_user_of(intent, &f->who, why, why_size) != 0)
         return CHILD_WRONG;
-    if (child_make_folder(f->folder, &f->who, why, why_size) != 0)
-        return CHILD_HOST;
-    return put_all(f, why, why_size);
+    int rc = child_make_folder(f->folder, &f->who, why, why_size);
+    return rc != 0 ? rc : put_all(f, why, why_size);
 }
 
 int files_begin_boxed(struct files *f, const char *root, uid_t uid, gid_t gid, char *why,

@@ -1,21 +1,22 @@
 #include "runner/mounts.h"
 
+#include "base/own_user.h"
 #include "base/volume_names.h"
 #include "runner/child.h"
+#include "runner/handover.h"
 #include "runner/tool.h"
 #include "runner/volume.h"
+#include "runtime/beneath.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
 #include "runtime/storage_layout.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define STAGING "mounts"
@@ -24,6 +25,7 @@ struct preparation {
     const struct mounts_order *order;
     struct arena *mem;
     unsigned staged; /* entries on the staging tmpfs */
+    int slot;        /* its data directory; -1: no mount has needed it yet */
 };
 
 static int fail(const struct preparation *p, int rc, const char *what, const char *path)
@@ -47,50 +49,90 @@ static const char *bind_options(bool read_only)
     return read_only ? "rbind,ro,rro" : "rbind"; /* rro: also the mounts below it */
 }
 
+/* Mounts what `fd` is on the staging tmpfs, where nobody can replace it before runc opens m->source. Closes fd. */
+static int pin(struct preparation *p, int fd, struct container_mount *m)
+{
+    struct stat st;
+    char *point = fstat(fd, &st) == 0 ? stage(p) : NULL;
+    int rc = 0;
+    if (point == NULL ||
+        (S_ISDIR(st.st_mode) ? mkdir(point, 0700) : mknod(point, S_IFREG | 0600, 0)) != 0 ||
+        mount(arena_printf(p->mem, "/proc/self/fd/%d", fd), point, NULL, MS_BIND | MS_REC, NULL) !=
+            0)
+        rc = fail(p, CHILD_HOST, "cannot mount", arena_str(p->mem, m->at));
+    m->source = point;
+    close(fd);
+    return rc;
+}
+
 /* Replaces m->source by what is at `subpath` below it. */
 static int narrow(struct preparation *p, struct container_mount *m, struct bytes subpath)
 {
-    struct open_how how = {.flags = O_PATH | O_CLOEXEC,
-                           .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
     const char *path = arena_str(p->mem, subpath);
-    struct stat st;
-    int base = open(m->source, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    int fd = base >= 0 ? (int)syscall(SYS_openat2, base, path, &how, sizeof how) : -1;
-    int rc =
-        fd < 0 || fstat(fd, &st) != 0 ? fail(p, CHILD_WRONG, "cannot open the subpath", path) : 0;
-    char *point = rc == 0 ? stage(p) : NULL;
-    if (rc == 0 &&
-        (point == NULL ||
-         (S_ISDIR(st.st_mode) ? mkdir(point, 0700) : mknod(point, S_IFREG | 0600, 0)) != 0 ||
-         mount(arena_printf(p->mem, "/proc/self/fd/%d", fd), point, NULL, MS_BIND, NULL) != 0))
-        rc = fail(p, CHILD_HOST, "cannot mount the subpath", path);
-    m->source = point;
-    if (fd >= 0)
-        close(fd);
-    if (base >= 0)
-        close(base);
+    int fd = beneath_open_in(m->source, path, O_PATH, BENEATH_INSIDE);
+    return fd >= 0 ? pin(p, fd, m) : fail(p, CHILD_WRONG, "cannot open the subpath", path);
+}
+
+/* ---- volumes ---- */
+
+static int open_slot(struct preparation *p)
+{
+    const char *dir = arena_str(p->mem, p->order->intent->data_dir);
+    int rc = p->slot >= 0 ? 0 : child_make_root_folder(dir, p->order->why, p->order->why_size);
+    if (rc != 0 || p->slot >= 0)
+        return rc;
+    p->slot = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return p->slot >= 0 ? 0 : fail(p, CHILD_HOST, "cannot open", dir);
+}
+
+static int fail_volume(const struct preparation *p, struct bytes at)
+{
+    if (errno != ELOOP && errno != ENOTDIR)
+        return fail(p, CHILD_HOST, "cannot open the volume for", arena_str(p->mem, at));
+    snprintf(p->order->why, p->order->why_size,
+             "the volume for " BYTES_FMT " is behind a symbolic link or a file in " BYTES_FMT
+             ": remove that, or mount another path",
+             BYTES_ARG(at), BYTES_ARG(p->order->intent->data_dir));
+    return CHILD_WRONG;
+}
+
+/* Other services may use a `shared` volume. It changes its owner only for a writer that has a user id of its own. */
+static int mount_volume(struct preparation *p, int files, bool shared, bool read_only,
+                        struct container_mount *m)
+{
+    const struct container_user *who = p->order->user;
+    int rc = shared && (read_only || !own_user_is(who->uid))
+                 ? 0
+                 : handover_run(files, arena_str(p->mem, m->at), who->uid, who->gid, p->order->why,
+                                p->order->why_size);
+    if (rc == 0)
+        return pin(p, files, m);
+    close(files);
+    return rc;
+}
+
+/* Closes `dir`, which may be -1 with errno. */
+static int use_volume(struct preparation *p, const struct mount_spec *spec, int dir,
+                      struct container_mount *m)
+{
+    const char *at = arena_str(p->mem, spec->at);
+    int files =
+        dir >= 0 ? beneath_open(dir, STORAGE_VOLUME_FILES, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS)
+                 : -1;
+    int rc = files < 0 ? fail_volume(p, spec->at) : 0;
+    if (rc == 0 && !spec->no_copy && !spec->subpath.len &&
+        volume_fill(dir, files, p->order->root, at) != 0) {
+        rc = fail(p, CHILD_HOST, "cannot copy the image's files into the volume for", at);
+        close(files);
+    }
+    if (rc == 0)
+        rc = mount_volume(p, files, spec->kind == MOUNT_KIND_VOLUME, spec->read_only, m);
+    if (dir >= 0)
+        close(dir);
     return rc;
 }
 
 /* ---- by kind ---- */
-
-static int use_volume(struct preparation *p, const struct mount_spec *spec, const char *dir,
-                      struct container_mount *m)
-{
-    m->source = arena_printf(p->mem, "%s/" STORAGE_VOLUME_FILES, dir);
-    if (access(m->source, F_OK) != 0) {
-        snprintf(
-            p->order->why, p->order->why_size,
-            "the volume for " BYTES_FMT
-            " is missing from this host's disk (%s): restore it, or start without its data by `kith volume move --empty`",
-            BYTES_ARG(spec->at), dir);
-        return CHILD_WRONG;
-    }
-    if (!spec->no_copy && !spec->subpath.len &&
-        volume_fill(dir, p->order->root, arena_str(p->mem, spec->at), p->mem) != 0)
-        return fail(p, CHILD_HOST, "cannot copy the image's files into", dir);
-    return 0;
-}
 
 static int prepare_volume(struct preparation *p, const struct mount_spec *spec,
                           struct container_mount *m)
@@ -98,27 +140,57 @@ static int prepare_volume(struct preparation *p, const struct mount_spec *spec,
     const char *dir =
         procenv_data_dir(p->mem, p->order->data, bytes_str(VOLUMES_SERVICE), spec->volume);
     errno = EINVAL;
-    return dir != NULL ? use_volume(p, spec, dir, m)
-                       : fail(p, CHILD_WRONG, "no volume for", arena_str(p->mem, spec->at));
+    if (dir == NULL)
+        return fail(p, CHILD_WRONG, "no volume for", arena_str(p->mem, spec->at));
+    if (access(arena_printf(p->mem, "%s/" STORAGE_VOLUME_FILES, dir), F_OK) != 0) {
+        snprintf(
+            p->order->why, p->order->why_size,
+            "the volume for " BYTES_FMT
+            " is missing from this host's disk (%s): restore it, or start without its data by `kith volume move --empty`",
+            BYTES_ARG(spec->at), dir);
+        return CHILD_WRONG;
+    }
+    return use_volume(p, spec, open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), m);
 }
 
 static int prepare_slot(struct preparation *p, const struct mount_spec *spec,
                         struct container_mount *m)
 {
-    const struct child_user root = {0};
-    const char *slot = arena_str(p->mem, p->order->intent->data_dir);
     /* The prefix keeps these apart from `data:` volumes, which are named by their mount points. */
-    const char *dir = arena_printf(p->mem, "%s/@" BYTES_FMT, slot, BYTES_ARG(spec->volume));
+    const char *name = arena_printf(p->mem, "@" BYTES_FMT, BYTES_ARG(spec->volume));
     errno = EINVAL;
-    if (!volume_name_ok(spec->volume))
-        return fail(p, CHILD_WRONG, "cannot create", dir);
-    if (child_make_folder(slot, &root, p->order->why, p->order->why_size) != 0)
-        return CHILD_HOST;
-    if ((mkdir(dir, 0700) != 0 && errno != EEXIST) ||
-        (mkdir(arena_printf(p->mem, "%s/" STORAGE_VOLUME_FILES, dir), 0755) != 0 &&
-         errno != EEXIST))
-        return fail(p, CHILD_HOST, "cannot create", dir);
+    int rc =
+        volume_name_ok(spec->volume) ? open_slot(p) : fail(p, CHILD_WRONG, "cannot create", name);
+    if (rc != 0)
+        return rc;
+    if (mkdirat(p->slot, name, 0700) != 0 && errno != EEXIST)
+        return fail_volume(p, spec->at);
+    int dir = beneath_open(p->slot, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
+    if (dir >= 0 && mkdirat(dir, STORAGE_VOLUME_FILES, 0755) != 0 && errno != EEXIST) {
+        rc = fail_volume(p, spec->at);
+        close(dir);
+        return rc;
+    }
     return use_volume(p, spec, dir, m);
+}
+
+/* An entry of `volumes`: a path of the host, or a directory that is kept with the slot. */
+static int prepare_path(struct preparation *p, const struct volume_spec *spec,
+                        struct container_mount *m)
+{
+    *m = (struct container_mount){spec->at, "bind", arena_str(p->mem, spec->host),
+                                  bind_options(spec->read_only)};
+    if (spec->host.len > 0 && access(m->source, F_OK) != 0) {
+        snprintf(p->order->why, p->order->why_size, "this host has no %s", m->source);
+        return CHILD_HOST;
+    }
+    int rc = spec->host.len > 0 ? 0 : open_slot(p);
+    if (rc != 0 || spec->host.len > 0)
+        return rc;
+    int fd = volume_open_data(p->slot, p->order->root, arena_str(p->mem, spec->at), p->order->user,
+                              p->mem);
+    return fd >= 0 ? mount_volume(p, fd, /* shared= */ false, spec->read_only, m)
+                   : fail_volume(p, spec->at);
 }
 
 static int prepare_host(struct preparation *p, const struct mount_spec *spec,
@@ -275,19 +347,18 @@ int mounts_prepare(const struct mounts_order *o, const struct container_mount **
                    uint32_t *ret_n)
 {
     const struct container_spec *spec = &o->intent->container;
-    struct preparation p = {.order = o, .mem = o->mem};
+    struct preparation p = {.order = o, .mem = o->mem, .slot = -1};
     struct container_mount *all =
         arena_array(o->mem, 1 + spec->volumes_n + spec->mounts_n, sizeof *all);
-    const char *const *paths;
-    uint32_t n = 0;
-    int rc = volume_folders(&paths, o->intent, o->root, o->user, o->mem, o->why, o->why_size);
-    if (rc == 0 && spec->hostname.len > 0)
-        rc = prepare_hostname(&p, &all[n++]);
+    uint32_t order[CONTAINER_SPEC_VOLUMES_MAX_ITEMS], n = 0;
+    int rc = spec->hostname.len > 0 ? prepare_hostname(&p, &all[n++]) : 0;
+    container_volume_order(spec, order); /* the outer one is filled before one is made in it */
     for (uint32_t i = 0; rc == 0 && i < spec->volumes_n; i++)
-        all[n++] = (struct container_mount){spec->volumes[i].at, "bind", paths[i],
-                                            bind_options(spec->volumes[i].read_only)};
+        rc = prepare_path(&p, &spec->volumes[order[i]], &all[n++]);
     for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)
         rc = prepare_one(&p, &spec->mounts[i], &all[n++]);
+    if (p.slot >= 0)
+        close(p.slot);
     sort_outer_first(all, n);
     *ret = all;
     *ret_n = n;

@@ -5,6 +5,7 @@
 #include "runner/child.h"
 #include "runner/devices.h"
 #include "runner/fetch.h"
+#include "runner/network.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
 #include "wire/image_reference.h"
@@ -43,6 +44,7 @@ static int fetch(struct probe_run *p, struct bytes reference)
 {
     struct image image;
     p->order.reference = reference;
+    p->order.login = p->intent.login;
     return fetch_image(&image, &p->order, &p->mem, p->why, sizeof p->why);
 }
 
@@ -82,7 +84,21 @@ static int probe_program(struct probe_run *p)
     /* Where any other program is depends on the instance's environment and data. */
     if (program[0] == '/' && strstr(program, "${") == NULL && !is_program(p, program))
         return lacks(p, program);
+    fetch_confine(&p->intent);
     return artifact.len > 0 ? fetch(p, artifact) : 0;
+}
+
+/* Tries it with an empty cgroup. */
+static int probe_mark(struct probe_run *p)
+{
+    struct confined group = {0};
+    pid_t own = getpid();
+    if (!p->intent.network.mark_required)
+        return 0;
+    memcpy(&p->intent.instance, &own, sizeof own); /* names the cgroup: probes run side by side */
+    int rc = network_confine(&p->intent, &group, /* container= */ 0, p->why, sizeof p->why);
+    confine_remove(&group);
+    return rc;
 }
 
 static void say_nothing(const char *text)
@@ -108,9 +124,9 @@ int probe_run(const char *data, const char *image_bytes)
                                    .most_bytes = strtoull(image_bytes, NULL, 10),
                                    .signals = -1,
                                    .tell = say_nothing};
-    int rc = !read_intent(&p)                   ? CHILD_HOST
-             : p.intent.container.image.len > 0 ? probe_container(&p)
-                                                : probe_program(&p);
+    int rc = read_intent(&p) ? probe_mark(&p) : CHILD_HOST;
+    if (rc == 0)
+        rc = p.intent.container.image.len > 0 ? probe_container(&p) : probe_program(&p);
     if (rc != 0)
         fprintf(stderr, "%s\n", p.why);
     arena_deinit(&p.mem);

@@ -2,12 +2,13 @@
 
 #include "base/label.h"
 #include "runner/child.h"
+#include "runner/isolation.h"
+#include "runner/tool.h"
 #include "runtime/boxcall.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,8 @@
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+
+#define NAME_TRIES 100
 
 int secrets_begin(struct run_secrets *ret, struct run_intent *intent, struct arena *mem, char *why,
                   size_t why_size)
@@ -41,8 +44,25 @@ int secrets_begin(struct run_secrets *ret, struct run_intent *intent, struct are
 /* A daemon that is not root, or is in a container, may not mount: then the folder of /dev/shm is used as it is. */
 static void make_private(const char *folder)
 {
-    if (unshare(CLONE_NEWNS) == 0 && mount("none", "/", NULL, MS_REC | MS_SLAVE, NULL) == 0)
+    if (isolation_unshare())
         (void)mount("kith", folder, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0711,size=4m");
+}
+
+/* Any user can take the name in /dev/shm first. What is there then is exchanged in one step. False with errno. */
+static bool take_name(const char *folder)
+{
+    char aside[] = "/dev/shm/kith-XXXXXX";
+    bool taken = false;
+    if (mkdir(folder, 0700) == 0)
+        return true;
+    if (errno != EEXIST || mkdtemp(aside) == NULL)
+        return false;
+    for (int tries = 0; !taken && tries < NAME_TRIES; tries++)
+        taken = renameat2(AT_FDCWD, aside, AT_FDCWD, folder, RENAME_EXCHANGE) == 0 ||
+                mkdir(folder, 0700) == 0;
+    tool_remove(aside);
+    errno = EEXIST;
+    return taken;
 }
 
 /* -1 with errno. */
@@ -50,7 +70,7 @@ static int open_folder(const struct ulid *instance, const char *folder)
 {
     struct statfs fs;
     runsecrets_remove(instance); /* of a run that was killed */
-    if (mkdir(folder, 0700) != 0 || chmod(folder, 0711) != 0)
+    if (!take_name(folder) || chmod(folder, 0711) != 0)
         return -1;
     make_private(folder);
     if (statfs(folder, &fs) != 0 || (fs.f_type != TMPFS_MAGIC && fs.f_type != RAMFS_MAGIC)) {
@@ -99,42 +119,6 @@ int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char 
         close(folder);
     arena_deinit(&mem);
     return done ? 0 : CHILD_HOST;
-}
-
-/* setns() leads to the root of the namespace, which is not the runner's where that was started in a chroot. */
-static bool enter(int mounts, const char *runner)
-{
-    char path[64];
-    snprintf(path, sizeof path, "/proc/%s/root", runner);
-    int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (root < 0)
-        return false;
-    bool entered = setns(mounts, CLONE_NEWNS) == 0 && fchdir(root) == 0 && chroot(".") == 0;
-    int error = errno;
-    close(root);
-    errno = error;
-    return entered;
-}
-
-bool secrets_join(void)
-{
-    char path[64];
-    struct stat own, other;
-    const char *runner = getenv(RUNSECRETS_MOUNTS);
-    if (runner == NULL)
-        return true;
-    snprintf(path, sizeof path, "/proc/%s/ns/mnt", runner);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool joined = (fstat(fd, &other) == 0 && stat("/proc/self/ns/mnt", &own) == 0 &&
-                   own.st_ino == other.st_ino) ||
-                  enter(fd, runner);
-    int error = errno;
-    unsetenv(RUNSECRETS_MOUNTS);
-    close(fd);
-    errno = error;
-    return joined;
 }
 
 void secrets_end(const struct run_secrets *all)

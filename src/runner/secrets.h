@@ -16,9 +16,6 @@ int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char 
 /* Tells kith-init their variables (runtime/boxcall.h): runc would keep them in a file. */
 int secrets_tell_box(const struct run_secrets *all, int control, char *why, size_t why_size);
 
-/* For a check or a command: it sees the files of the instance that RUNSECRETS_MOUNTS names. False with errno. */
-bool secrets_join(void);
-
 void secrets_end(const struct run_secrets *all);
 
 #endif

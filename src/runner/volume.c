@@ -1,134 +1,107 @@
 #include "runner/volume.h"
 
-#include "runner/child.h"
 #include "runner/tool.h"
-#include "runtime/container.h"
-#include "runtime/storage_layout.h"
+#include "runtime/beneath.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
-/* All folders of a path but the last. */
-static void make_parents(char *path)
+#define DIRECTORY (O_RDONLY | O_DIRECTORY)
+
+static void release(int fd)
 {
-    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        mkdir(path, 0711);
-        *slash = '/';
-    }
+    int error = errno;
+    if (fd >= 0)
+        close(fd);
+    errno = error;
 }
 
-/* What the image has at that place, or -1. */
-static int open_in(const char *root, const char *at)
+/* Also gives `to` the owner and mode of the source directory. 0, or 1 with errno. */
+static int copy(int from, int to)
 {
-    struct open_how how = {.flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
-    int dir = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    long fd = dir >= 0 ? syscall(SYS_openat2, dir, at, &how, sizeof how) : -1;
-    if (dir >= 0)
-        close(dir);
-    return (int)fd;
+    char *argv[] = {"cp", "-a", "--reflink=auto", "/proc/self/fd/0/.", "/proc/self/fd/1/.", NULL};
+    int view = beneath_view(to);
+    if (view < 0)
+        return 1;
+    int status = tool_wait(argv, (int[]){from, view}, 2);
+    close(view);
+    errno = EIO;
+    return status != 0;
 }
 
-/* Also gives `to` the owner and mode of the source directory. */
-static int copy(int from, char *to)
+static bool is_empty(int dir)
 {
-    return tool_wait((char *[]){"cp", "-a", "--reflink=auto", "/proc/self/fd/0/.", to, NULL}, &from,
-                     1);
-}
-
-static bool is_empty(const char *path)
-{
-    DIR *d = opendir(path);
+    int fd = beneath_open(dir, ".", DIRECTORY, BENEATH_NO_LINKS);
+    DIR *d = fd >= 0 ? fdopendir(fd) : NULL;
     bool empty = d != NULL;
     for (const struct dirent *e; empty && (e = readdir(d)) != NULL;)
         empty = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
     if (d != NULL)
         closedir(d);
+    else
+        release(fd);
     return empty;
 }
 
 /* In place, because another container may have mounted the empty directory. The file `filling` marks a copy that did
  * not finish: no container has started on that, and it is repeated. */
-static int fill_locked(int dir, char *files, int from)
+static int fill_locked(int dir, int files, int from)
 {
-    if (faccessat(dir, "filling", F_OK, 0) != 0 && !is_empty(files))
+    if (faccessat(dir, "filling", F_OK, AT_SYMLINK_NOFOLLOW) != 0 && !is_empty(files))
         return 0;
     if ((mknodat(dir, "filling", S_IFREG | 0600, 0) != 0 && errno != EEXIST) || fsync(dir) != 0)
         return 1;
-    if (copy(from, files) != 0) {
-        errno = EIO;
-        return 1;
-    }
-    return syncfs(dir) != 0 || unlinkat(dir, "filling", 0) != 0 || fsync(dir) != 0;
+    return copy(from, files) != 0 || syncfs(dir) != 0 || unlinkat(dir, "filling", 0) != 0 ||
+           fsync(dir) != 0;
 }
 
-int volume_fill(const char *volume, const char *root, const char *at, struct arena *mem)
+int volume_fill(int volume, int files, const char *root, const char *at)
 {
-    int from = open_in(root, at);
+    int from = beneath_open_in(root, at, DIRECTORY, BENEATH_IN_ROOT);
     if (from < 0)
         return 0; /* the image has no directory there */
-    int dir = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = dir < 0 || flock(dir, LOCK_EX) != 0 ||
-             fill_locked(dir, arena_printf(mem, "%s/" STORAGE_VOLUME_FILES, volume), from) != 0;
-    int error = errno;
-    if (dir >= 0)
-        close(dir);
-    close(from);
-    errno = error;
+    int rc = flock(volume, LOCK_EX) != 0 || fill_locked(volume, files, from) != 0;
+    release(from);
     return rc;
 }
 
-/* A new one is filled aside, and has its name once it is complete. 0, or 1 with errno. */
-static int begin(char *path, const char *root, const char *at, const struct container_user *who,
-                 struct arena *mem)
+/* A new one is filled under another name, and renamed once it is complete. 0, or 1 with errno. */
+static int create(int parent, const char *name, int from, const struct container_user *who,
+                  struct arena *mem)
 {
-    char *aside = arena_printf(mem, "%s.new", path);
-    make_parents(path);
-    if ((mkdir(aside, 0755) != 0 && errno != EEXIST) || chown(aside, who->uid, who->gid) != 0)
+    const char *aside = arena_printf(mem, "%s.new", name);
+    if (mkdirat(parent, aside, 0755) != 0 && errno != EEXIST)
         return 1;
-    int from = open_in(root, at);
-    if (from >= 0) {
-        int status = copy(from, aside);
-        close(from);
-        errno = EIO;
-        if (status != 0)
-            return 1;
-    }
-    return rename(aside, path) != 0;
+    int fd = beneath_open(parent, aside, DIRECTORY, BENEATH_NO_LINKS);
+    int rc = fd < 0 || fchown(fd, who->uid, who->gid) != 0 || (from >= 0 && copy(from, fd) != 0) ||
+             renameat(parent, aside, parent, name) != 0;
+    release(fd);
+    return rc;
 }
 
-int volume_folders(const char *const **ret, const struct run_intent *intent, const char *root,
-                   const struct container_user *who, struct arena *mem, char *why, size_t why_size)
+int volume_open_data(int slot, const char *root, const char *at, const struct container_user *who,
+                     struct arena *mem)
 {
-    const struct container_spec *spec = &intent->container;
-    const char **folders = arena_array(mem, spec->volumes_n + 1, sizeof *folders);
-    uint32_t order[CONTAINER_SPEC_VOLUMES_MAX_ITEMS];
-    container_volume_order(spec, order);
-    for (uint32_t i = 0; i < spec->volumes_n; i++) {
-        const struct volume_spec *v = &spec->volumes[order[i]];
-        char *path = v->host.len > 0 ? arena_str(mem, v->host)
-                                     : arena_printf(mem, BYTES_FMT BYTES_FMT,
-                                                    BYTES_ARG(intent->data_dir), BYTES_ARG(v->at));
-        folders[order[i]] = path;
-        if (access(path, F_OK) == 0)
-            continue;
-        if (v->host.len > 0) {
-            snprintf(why, why_size, "this host has no %s", path);
-            return CHILD_HOST;
-        }
-        if (begin(path, root, arena_str(mem, v->at), who, mem) != 0) {
-            snprintf(why, why_size, "cannot make the data folder %s: %s", path, strerror(errno));
-            return CHILD_HOST;
-        }
-    }
-    *ret = folders;
-    return 0;
+    const char *name = NULL;
+    size_t len = strlen(at);
+    while (len > 0 && at[len - 1] == '/')
+        len--;
+    at = arena_printf(mem, "%.*s", (int)len, at);
+    int fd = beneath_open(slot, at, O_RDONLY, BENEATH_NO_LINKS);
+    if (fd >= 0 || errno != ENOENT)
+        return fd;
+    int from = beneath_open_in(root, at, DIRECTORY, BENEATH_IN_ROOT);
+    int parent = beneath_make_parent(slot, at, &(struct beneath_owner){.mode = 0711},
+                                     BENEATH_NO_LINKS, &name);
+    if (parent >= 0 && create(parent, name, from, who, mem) == 0)
+        fd = beneath_open(parent, name, DIRECTORY, BENEATH_NO_LINKS);
+    release(parent);
+    release(from);
+    return fd;
 }

@@ -1,17 +1,17 @@
 #ifndef KITH_CMD_KITH_RUN_VOLUME_H
 #define KITH_CMD_KITH_RUN_VOLUME_H
 /*
- * The folders of this host that a container sees. Those that are kept with the slot lie in its data folder by the path
- * that they have in the container, and begin with what the image has there.
+ * Creates a container's volumes, with what the image below `root` has at the mount point `at`. A container that runs
+ * meanwhile may change anything in them, so all is done on descriptors (runtime/beneath.h).
  */
 #include "base/arena.h"
 #include "runtime/container.h"
 
-/* One for each volume of the intent. `root`: the container's files. As child_start(). */
-int volume_folders(const char *const **ret, const struct run_intent *intent, const char *root,
-                   const struct container_user *who, struct arena *mem, char *why, size_t why_size);
+/* Opens a `data` volume, which is in the slot's directory by the path that it has in the container. -1 with errno. */
+int volume_open_data(int slot, const char *root, const char *at, const struct container_user *who,
+                     struct arena *mem);
 
-/* Fills an empty volume (runtime/storage_layout.h) with what the image below `root` has at `at`. 0, or 1 with errno. */
-int volume_fill(const char *volume, const char *root, const char *at, struct arena *mem);
+/* Fills a volume (runtime/storage_layout.h) if its directory `files` is empty. 0, or 1 with errno. */
+int volume_fill(int volume, int files, const char *root, const char *at);
 
 #endif

@@ -1,6 +1,7 @@
 #include "runner/volume_sync.h"
 
 #include "runner/tool.h"
+#include "runtime/beneath.h"
 #include "runtime/storage_layout.h"
 
 #include <dirent.h>
@@ -26,7 +27,7 @@ static int fail(const char *path)
 
 static int open_directory(int parent, const char *name)
 {
-    return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return beneath_open(parent, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
 }
 
 static int merge_directory(struct merge *m, int from, int to, const char *path);
@@ -89,7 +90,7 @@ int volume_sync_run(char *archive, const char *volume)
     char *staging = arena_printf(&m.mem, "%s/" STAGING, volume);
     char *argv[] = {"tar",    "--extract", "--touch",     "--numeric-owner", "--force-local",
                     "--file", archive,     "--directory", staging,           NULL};
-    int dir = open_directory(AT_FDCWD, volume), rc;
+    int dir = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
 
     tool_remove(staging);
     if (dir < 0 || mkdir(staging, 0700) != 0)

@@ -1,6 +1,7 @@
 #include "runtime/container.h"
 
 #include "base/capabilities.h"
+#include "base/own_user.h"
 #include "runtime/runsecrets.h"
 
 #include <ctype.h>
@@ -233,7 +234,7 @@ static void put_process(struct buf *out, const struct container_plan *p)
     put_rlimits(out, p);
     if (p->spared || in->container.oom_score_adj)
         buf_printf(out, ",\"oomScoreAdj\":%" PRId64, in->container.oom_score_adj);
-    if (in->container.no_new_privileges)
+    if (in->container.no_new_privileges || own_user_is(p->user->uid))
         buf_str(out, ",\"noNewPrivileges\":true");
     buf_str(out, ",\"args\":[\"" CONTAINER_INIT "\",");
     if (container_is_direct(&in->container))

@@ -1,25 +1,21 @@
 #include "runtime/container.h"
 
+#include "runtime/beneath.h"
+
 #include <fcntl.h>
 #include <grp.h>
-#include <linux/openat2.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 /* A file of the image; its links lead nowhere else. */
 static FILE *open_in(const char *root, const char *path)
 {
-    struct open_how how = {.flags = O_RDONLY | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
-    int dir = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    long fd = dir >= 0 ? syscall(SYS_openat2, dir, path, &how, sizeof(how)) : -1;
+    int fd = beneath_open_in(root, path, O_RDONLY, BENEATH_IN_ROOT);
 
-    if (dir >= 0)
-        close(dir);
-    return fd >= 0 ? fdopen((int)fd, "r") : NULL;
+    return fd >= 0 ? fdopen(fd, "r") : NULL;
 }
 
 static bool is_number(const char *text, unsigned *ret)

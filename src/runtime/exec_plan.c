@@ -1,9 +1,11 @@
 #include "runtime/exec_plan.h"
 
+#include "base/own_user.h"
 #include "network/network_range.h"
 #include "os/procfs.h"
 #include "runtime/boxcall.h"
 #include "runtime/procenv.h"
+#include "runtime/root_env.h"
 #include "runtime/rundir.h"
 #include "runtime/runsecrets.h"
 
@@ -12,37 +14,34 @@
 #include <string.h>
 #include <unistd.h>
 
-/* They are with the instance's kith-run; a container has them already. False: that has ended. */
-static bool add_secrets(struct run_intent *intent, const char *dir, const char **ret_mounts,
-                        struct arena *mem)
+/* Adds the secrets, which the instance's kith-run holds. *ret_runner: that process, if the instance has mounts of its
+ * own there. False: it has ended. */
+static bool ask_runner(struct run_intent *intent, const char *dir, uint32_t *ret_runner,
+                       struct arena *mem)
 {
     struct run_state state;
-    struct run_secrets all;
-    if (!intent->secrets || intent->container.image.len > 0)
+    struct run_secrets all = {0};
+    bool isolated = own_user_parse(intent->user) != 0;
+    if (!intent->secrets && !isolated)
         return true;
-    if (!rundir_state(dir, &state, mem) || state.runner_pid == 0 ||
-        !runsecrets_get(&all, (pid_t)state.runner_pid, &intent->instance, mem))
+    if (!rundir_state(dir, &state, mem) ||
+        procfs_start_time((pid_t)state.runner_pid) != state.runner_start ||
+        (intent->secrets && !runsecrets_get(&all, (pid_t)state.runner_pid, &intent->instance, mem)))
         return false;
     runsecrets_add(intent, &all, mem);
-    if (runsecrets_have_files(&all))
-        *ret_mounts = arena_printf(mem, "%" PRIu32, state.runner_pid);
+    if (isolated || runsecrets_have_files(&all))
+        *ret_runner = state.runner_pid;
     return true;
 }
 
-static char **make_env(const struct exec_plan *p, const struct run_intent *intent,
-                       const char *mounts, struct arena *mem)
+char **exec_plan_env(const struct exec_plan *p, const struct pair *service, uint32_t service_n,
+                     uint32_t runner, struct arena *mem)
 {
-    char **env = arena_array(mem, intent->env_n + 3, sizeof *env);
-    uint32_t n = 0;
-    for (; n < intent->env_n; n++)
-        env[n] = arena_printf(mem, BYTES_FMT "=" BYTES_FMT, BYTES_ARG(intent->env[n].key),
-                              BYTES_ARG(intent->env[n].value));
-    env[n++] = arena_printf(mem, RUNDIR_CHECK "=" RUNDIR_CHECK_FORMAT, (int64_t)p->timeout_ms,
-                            p->open_files);
-    if (mounts != NULL)
-        env[n++] = arena_printf(mem, RUNSECRETS_MOUNTS "=%s", mounts);
-    env[n] = NULL;
-    return env;
+    char *own[] = {arena_printf(mem, RUNDIR_MARKER "=%s", ulid_text(&p->instance).s),
+                   arena_printf(mem, RUNDIR_CHECK "=" RUNDIR_CHECK_FORMAT, (int64_t)p->timeout_ms,
+                                p->open_files),
+                   runner != 0 ? arena_printf(mem, RUNDIR_MOUNTS "=%" PRIu32, runner) : NULL, NULL};
+    return root_env_make(own, service, service_n, mem);
 }
 
 bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, struct arena *mem)
@@ -50,14 +49,16 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], state[RUNDIR_PATH_MAX];
     struct ulid_text id = ulid_text(&p->instance);
     struct run_intent intent;
-    const char *mounts = NULL;
+    uint32_t runner = 0;
     char **argv = arena_array(mem, p->argv_n + 7, sizeof *argv);
     unsigned n = 0;
     if (!rundir_path(run, p->data, "run", NULL) || !rundir_path(dir, run, id.s, NULL) ||
         !rundir_path(state, dir, "state", NULL) || access(state, F_OK) != 0 ||
-        !rundir_intent(dir, &intent, mem) || !add_secrets(&intent, dir, &mounts, mem))
+        !rundir_intent(dir, &intent, mem))
         return false;
     bool boxed = intent.container.image.len > 0;
+    if (!boxed && !ask_runner(&intent, dir, &runner, mem))
+        return false;
     struct procenv_folders folders = procenv_folders(mem, p->data, &intent);
     if (boxed)
         folders.data = "";
@@ -77,7 +78,7 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
         argv[n++] = arena_str(mem, procenv_resolve(mem, p->argv[i], &folders));
     argv[n] = NULL;
     *ret_argv = argv;
-    *ret_env = make_env(p, &intent, mounts, mem);
+    *ret_env = exec_plan_env(p, intent.env, boxed ? 0 : intent.env_n, runner, mem);
     return true;
 }
 
@@ -105,7 +106,7 @@ bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_a
     if (state.runner_pid != 0) /* what has lost its parent is kith-run's child */
         argv[3] = arena_printf(mem, "%" PRIu32, state.runner_pid);
     *ret_argv = argv;
-    *ret_env = arena_alloc(mem, sizeof **ret_env);
+    *ret_env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem);
     return true;
 }
 
@@ -133,7 +134,7 @@ bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_arg
                                      : arena_str(mem, intent.network.host_address);
     argv[4] = arena_printf(mem, "%u", port);
     *ret_argv = argv;
-    *ret_env = arena_alloc(mem, sizeof **ret_env);
+    *ret_env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem);
     return true;
 }
 
@@ -146,6 +147,6 @@ bool exec_plan_attach(const struct exec_plan *p, char ***ret_argv, char ***ret_e
     argv[2] = arena_printf(mem, "%s/boxes/%s/" BOXCALL_ATTACH, p->data, ulid_text(&p->instance).s);
     argv[3] = arena_printf(mem, "-"); /* no program is run */
     *ret_argv = argv;
-    *ret_env = arena_alloc(mem, sizeof **ret_env);
+    *ret_env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem);
     return access(arena_printf(mem, "%s/control", argv[2]), F_OK) == 0;
 }

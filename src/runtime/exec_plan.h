@@ -4,6 +4,7 @@
  * `kith-run call`, which also end all that it starts. */
 #include "base/arena.h"
 #include "base/ulid.h"
+#include "wire/gen/member.h"
 
 struct exec_plan {
     const char *data, *kith_run; /* DATA, and the path of the program */
@@ -17,7 +18,13 @@ struct exec_plan {
 /* False: the instance does not run. What is returned lies in mem. */
 bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, struct arena *mem);
 
-/* The same of kith-profile, which lies beside kith-run and has the daemon's rights. An instance of zero: the daemon. */
+/* The environment of `kith-run check` for a program with these variables (root_env.h). `runner`: see RUNDIR_MOUNTS; 0:
+ * none. */
+char **exec_plan_env(const struct exec_plan *p, const struct pair *service, uint32_t service_n,
+                     uint32_t runner, struct arena *mem);
+
+/* As exec_plan(), for kith-profile, which is next to kith-run and has the daemon's rights. An instance of zero:
+ * the daemon. */
 bool exec_plan_profile(const struct exec_plan *p, uint32_t for_ms, char ***ret_argv,
                        char ***ret_env, struct arena *mem);
 

@@ -4,10 +4,12 @@
 #include "runtime/rundir.h"
 #include "wire/image_reference.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -55,6 +57,13 @@ bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX])
     snprintf(ret, IMAGES_DIGEST_MAX, "sha256-%.*s-%016" PRIx64, IMAGES_SUM_DIGITS,
              (const char *)reference.data + head, key_of(reference));
     return true;
+}
+
+bool images_is_artifact_directory(const char *name)
+{
+    size_t sum_end = strlen("sha256-") + IMAGES_SUM_DIGITS;
+
+    return strlen(name) > sum_end && name[sum_end] == '-';
 }
 
 bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct bytes reference,
@@ -130,6 +139,19 @@ struct bytes images_directory(const char *store, struct bytes reference, struct 
     return ret;
 }
 
+const char *images_blob_directory(struct bytes reference, struct arena *mem)
+{
+    struct image_owner owner = image_reference_owner(reference);
+
+    if (owner.kind == IMAGE_OWNER_NONE)
+        return IMAGES_BLOBS;
+    if (owner.kind == IMAGE_OWNER_CLUSTER)
+        return IMAGES_PUSHED "/cluster";
+    return arena_printf(mem, IMAGES_PUSHED "/%s." BYTES_FMT,
+                        owner.kind == IMAGE_OWNER_STACK ? "stack" : "service",
+                        BYTES_ARG(owner.name));
+}
+
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem)
 {
     struct bytes name = images_directory(store, reference, mem);
@@ -142,6 +164,51 @@ bool images_find(struct image *ret, const char *store, struct bytes reference, s
         return true;
     close(ret->lock_fd);
     return false;
+}
+
+const struct bytes *images_references(const char *store, uint32_t *ret_n, struct arena *mem)
+{
+    struct buf all = {0};
+    DIR *entries = opendir(store);
+
+    for (const struct dirent *e; entries && (e = readdir(entries));) {
+        if (strncmp(e->d_name, "ref-", strlen("ref-")) != 0 || strchr(e->d_name, '.'))
+            continue;
+        char *text = arena_str(mem, rundir_read(store, e->d_name, mem));
+        struct bytes reference = bytes_of(text, strcspn(text, "\n"));
+
+        /* print_meaning() has added three words. A path may have spaces too. */
+        for (int words = 0;
+             words < 3 && image_reference_is_layout(reference) &&
+             !image_reference_digest(reference).len && memchr(text, ' ', reference.len);
+             words++)
+            reference.len = (size_t)((char *)memrchr(text, ' ', reference.len) - text);
+        if (reference.len && !bytes_starts(reference, bytes_str(IMAGES_ARTIFACT)))
+            buf_append(&all, &reference, sizeof(reference));
+    }
+    if (entries)
+        closedir(entries);
+    *ret_n = (uint32_t)(all.len / sizeof(struct bytes));
+    struct bytes *ret = arena_array(mem, *ret_n, sizeof(*ret));
+
+    if (all.len)
+        memcpy(ret, all.data, all.len);
+    buf_deinit(&all);
+    return ret;
+}
+
+uint64_t images_bytes(const struct image *image)
+{
+    struct arena mem = {0};
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < image->layers_n; i++) {
+        const char *layer = arena_printf(&mem, "%s/" IMAGES_LINKS "/%" PRIu32 "/..", image->dir, i);
+
+        bytes += strtoull(arena_str(&mem, rundir_read(layer, "size", &mem)), NULL, 10);
+    }
+    arena_deinit(&mem);
+    return bytes;
 }
 
 void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities)

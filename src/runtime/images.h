@@ -6,6 +6,10 @@
  *     ref-KEY           the reference and the digest that it stood for when it was fetched; KEY is a hash of it
  *     ref-KEY.lock      locked while somebody fetches it
  *     blobs/SUM         a layer as it was downloaded
+ *     pushed/OWNER/     in place of blobs/ for pushed images, so that no digest leads to another owner's layer:
+ *         SUM               a layer
+ *         layer-DIFFID      a symbolic link to the SUM that has this diff ID
+ *         upload-SUM        what a client has sent of it so far
  *     layers/ID/root/   a layer as a lower directory for overlayfs, never written to again; ID is its chain ID
  *     layers/ID/size    the bytes of its files, in decimal
  *     layers.lock       has one byte locked for each layer that is being unpacked
@@ -30,6 +34,9 @@
 #include <limits.h>
 
 #define IMAGES_CATALOG "catalog"
+#define IMAGES_BLOBS   "blobs"
+#define IMAGES_PUSHED  "pushed"
+#define IMAGES_UPLOAD  "upload-"
 #define IMAGES_SOCKET  "peers.sock"
 
 #define IMAGES_SECCOMP_PROFILE                                                                     \
@@ -37,7 +44,11 @@
 #define IMAGES_SECCOMP_NAME_MAX 64
 
 /* An artifact of a program that runs without a container lies there, too: "artifact:SUM:URL" is its reference. */
-#define IMAGES_ARTIFACT   "artifact:"
+#define IMAGES_ARTIFACT "artifact:"
+/* In the environment of kith-image: the mark that its sockets get when it fetches a confined service's artifact. */
+#define IMAGES_MARK "KITH_SOCKET_MARK"
+/* Likewise: the login for the image's registry. */
+#define IMAGES_LOGIN      "KITH_REGISTRY_LOGIN"
 #define IMAGES_SUM_DIGITS 64
 #define IMAGES_DIGEST_MAX 96
 
@@ -60,8 +71,17 @@ bool images_path(char ret[PATH_MAX], const char *store, const char *name, struct
 /* The DIGEST that a reference stands for, in mem; empty: none. The image may have been removed. */
 struct bytes images_directory(const char *store, struct bytes reference, struct arena *mem);
 
+/* The directory that has the blobs of this image, relative to the store. */
+const char *images_blob_directory(struct bytes reference, struct arena *mem);
+
 /* False: it is not here. What the configuration points to lies in mem. */
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem);
+
+/* The references that the store has had an image for, without those of artifacts. In mem. */
+const struct bytes *images_references(const char *store, uint32_t *ret_n, struct arena *mem);
+
+/* The size of its unpacked layers; 0 for an image that an earlier release unpacked. */
+uint64_t images_bytes(const struct image *image);
 
 /* The value of overlayfs's lowerdir for the lowest `layers_n` layers, relative to a directory that has IMAGES_LINKS. */
 const char *images_lower_dirs(uint32_t layers_n, struct arena *mem);
@@ -69,6 +89,8 @@ const char *images_lower_dirs(uint32_t layers_n, struct arena *mem);
 /* The folder's name that an artifact has in a store, where root/ has its files. False: the reference is no
  * artifact's. */
 bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX]);
+/* Whether this entry of a store is such a directory. */
+bool images_is_artifact_directory(const char *name);
 
 /* The file of the filter for these capabilities. The name changes when the host gets a new profile. */
 void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities);

@@ -1,5 +1,7 @@
 # Cgroups, containers, images and run directories, for kithd and kith-run.
 kith_runtime_sources = files(
+    'architecture.c',
+    'beneath.c',
     'cgroup.c',
     'confine.c',
     'container.c',
@@ -13,6 +15,7 @@ kith_runtime_sources = files(
     'portmap.c',
     'procenv.c',
     'resolv_conf.c',
+    'root_env.c',
     'rundir.c',
     'runfiles.c',
     'runsecrets.c',

@@ -2,6 +2,10 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -25,6 +29,27 @@ int netlink_open(struct netlink *n, int protocol, uint32_t groups)
     int error = errno;
 
     netlink_close(n);
+    return error;
+}
+
+int netlink_open_at(struct netlink *n, int protocol, uint32_t pid)
+{
+    char path[sizeof "/proc/4294967295/ns/net"];
+
+    if (!pid)
+        return netlink_open(n, protocol, /* groups= */ 0);
+    snprintf(path, sizeof path, "/proc/%u/ns/net", pid);
+    int host = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+    int there = open(path, O_RDONLY | O_CLOEXEC);
+    bool entered = host >= 0 && there >= 0 && setns(there, CLONE_NEWNET) == 0;
+    int error = entered ? netlink_open(n, protocol, /* groups= */ 0) : ESRCH;
+
+    if (entered && setns(host, CLONE_NEWNET) != 0)
+        abort(); /* this thread would configure a container instead of the host */
+    if (host >= 0)
+        close(host);
+    if (there >= 0)
+        close(there);
     return error;
 }
 

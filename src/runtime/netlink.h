@@ -17,6 +17,8 @@ struct netlink {
 
 /* With `groups` the socket does not block, and is for netlink_notifications() only. */
 int netlink_open(struct netlink *n, int protocol, uint32_t groups);
+/* The same without groups, in the network namespace of a process; 0: in this thread's. */
+int netlink_open_at(struct netlink *n, int protocol, uint32_t pid);
 void netlink_close(struct netlink *n);
 
 /* Starts a request with the fixed header of its family. */

@@ -1,6 +1,7 @@
 #include "runtime/procenv.h"
 #include "base/buf.h"
 #include "runtime/images.h"
+#include "runtime/root_env.h"
 #include "runtime/rundir.h"
 #include <string.h>
 
@@ -105,8 +106,7 @@ void procenv_fill(struct run_intent *ret, struct arena *mem, const struct procen
     struct pair *all = arena_array(mem, env_n + 4, sizeof *all);
     ret->env_n = 0;
     if (ret->container.image.len == 0) { /* which has its own */
-        add(ret, all, bytes_str("PATH"),
-            bytes_str("/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"));
+        add(ret, all, bytes_str("PATH"), bytes_str(ROOT_ENV_PATH));
         add(ret, all, bytes_str("LANG"), bytes_str("C.UTF-8"));
         add(ret, all, bytes_str("HOME"), ret->data_dir);
     }

@@ -119,7 +119,8 @@ int rundir_lock(const char *dir)
 
 void rundir_clean(const char *dir)
 {
-    static const char *const files[] = {"intent", "state", "exit", "told", "files", "lease"};
+    static const char *const files[] = {"intent", "state", "exit",   "told",
+                                        "files",  "lease", "passwd", "group"};
     char path[RUNDIR_PATH_MAX];
     for (size_t i = 0; i < sizeof files / sizeof *files; i++)
         if (rundir_path(path, dir, files[i], NULL))

@@ -11,6 +11,7 @@
  *     told     kithd, before it tells the process to end    empty
  *     lease    kithd, each time its lease is renewed        struct run_lease
  *     out-*    kith-run, see outlog.h
+ *     passwd, group   kith-run, see runner/isolation.h
  *
  * A locked directory without `state` is an instance that is just starting; an unlocked one is an
  * instance that has ended, whatever process ids say.
@@ -43,6 +44,8 @@
  * files. A variable, so that it and kithd may be of different releases during an upgrade. */
 #define RUNDIR_CHECK        "KITH_CHECK"
 #define RUNDIR_CHECK_FORMAT "%" PRId64 " %" PRIu64
+/* Likewise: the kith-run whose mounts it is to see. */
+#define RUNDIR_MOUNTS "KITH_CHECK_MOUNTS"
 
 /* Joins up to two names below a folder; false: longer than RUNDIR_PATH_MAX. */
 bool rundir_path(char out[RUNDIR_PATH_MAX], const char *dir, const char *name, const char *file);

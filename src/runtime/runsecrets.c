@@ -69,6 +69,14 @@ bool runsecrets_get(struct run_secrets *ret, pid_t runner, const struct ulid *in
            ulid_equal(&ret->instance, instance);
 }
 
+struct bytes runsecrets_value(const struct run_secrets *all, struct bytes name)
+{
+    for (uint32_t i = 0; name.len > 0 && i < all->secrets_n; i++)
+        if (bytes_equal(all->secrets[i].use.name, name))
+            return all->secrets[i].value;
+    return (struct bytes){0};
+}
+
 bool runsecrets_have_files(const struct run_secrets *all)
 {
     bool have = false;

@@ -15,8 +15,6 @@
 
 #define RUNSECRETS_FD    5
 #define RUNSECRETS_BOXED "/run/secrets" /* where a container finds the folder */
-/* In the environment of `kith-run check`, not of its program: the kith-run whose mounts it is to see. */
-#define RUNSECRETS_MOUNTS "KITH_CHECK_MOUNTS"
 
 /* NULL, or why they cannot be given as they are to be. */
 const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem);
@@ -25,6 +23,9 @@ int runsecrets_hold(const struct run_secrets *all);
 /* Those that the process `runner` holds; 0: this one. False: it holds none of this instance. *ret points into mem. */
 bool runsecrets_get(struct run_secrets *ret, pid_t runner, const struct ulid *instance,
                     struct arena *mem);
+
+/* The value of the secret with that name; empty: there is none. */
+struct bytes runsecrets_value(const struct run_secrets *all, struct bytes name);
 
 bool runsecrets_have_files(const struct run_secrets *all);
 /* The variable that one gives: the value without the end of its last line, as a shell's $(...) has it, or the path of

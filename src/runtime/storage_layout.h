@@ -16,4 +16,7 @@
 /* The file of a blob. `data` is the daemon's directory, and the digest is valid. In mem. */
 char *storage_blob_path(struct arena *mem, const char *data, struct bytes digest);
 
+/* Release 436b2a3 left images, containers and their data open to all users of the host. This closes them. */
+void storage_restrict(const char *data);
+
 #endif

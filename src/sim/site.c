@@ -287,6 +287,20 @@ static void execute_pubsub(struct site *s, const struct effect *e, kith_time now
         net_subscribe(s->w->net, s->index, e->subscribe.uri, e->subscribe.on, now_us);
 }
 
+static void execute_on_process(struct site *s, const struct effect *e, kith_time now_us)
+{
+    if (e->kind == EFFECT_CLAIM)
+        sim_procs_claim(s->procs, &e->claim, s->run, now_us);
+    else if (e->kind == EFFECT_START)
+        execute_start(s, &e->start, now_us);
+    else if (e->kind == EFFECT_SIGNAL)
+        execute_signal(s, &e->signal, now_us);
+    else if (e->kind == EFFECT_LEASE)
+        sim_procs_lease(s->procs, &e->lease.instance, site_when_since_boot(s, e->lease.until_us));
+    else
+        sim_procs_clean(s->procs, &e->clean);
+}
+
 /* Executes one effect. True: the daemon is gone. */
 static bool execute(struct site *s, const struct effect *e, kith_time now_us)
 {
@@ -308,19 +322,11 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
         disk_store(s->disk, &e->store, s->run, now_us);
         break;
     case EFFECT_CLAIM:
-        sim_procs_claim(s->procs, &e->claim, s->run, now_us);
-        break;
     case EFFECT_START:
-        execute_start(s, &e->start, now_us);
-        break;
     case EFFECT_SIGNAL:
-        execute_signal(s, &e->signal, now_us);
-        break;
     case EFFECT_LEASE:
-        sim_procs_lease(s->procs, &e->lease.instance, site_when_since_boot(s, e->lease.until_us));
-        break;
     case EFFECT_CLEAN:
-        sim_procs_clean(s->procs, &e->clean);
+        execute_on_process(s, e, now_us);
         break;
     case EFFECT_CHECK:
         execute_check(s, &e->check, now_us);
@@ -359,6 +365,9 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_BLOB:    /* simulated clients upload none */
     case EFFECT_NETWORK:
     case EFFECT_MESH_RELAY:
+    case EFFECT_INGRESS:
+    case EFFECT_CERTIFICATES:
+    case EFFECT_ACME:
     case EFFECT_KEYS:
     case EFFECT_STREAM:  /* what goes over one is not played */
     case EFFECT_GATEWAY: /* hosts listen there, too */

@@ -53,6 +53,9 @@ static const struct {
     {"service/*/healthy", FIGURE_UNIT_COUNT},
     {"service/*/wanted", FIGURE_UNIT_COUNT},
     {"service/*/trial_withdrawn", FIGURE_UNIT_COUNT},
+    {"service/*/https_left", FIGURE_UNIT_MS},
+    {"service/*/https_used", FIGURE_UNIT_PERCENT},
+    {"service/*/shared_user", FIGURE_UNIT_COUNT},
     {"service/*/growing", FIGURE_UNIT_COUNT},
     {"queue/*/waiting", FIGURE_UNIT_COUNT},
     {"queue/*/taken", FIGURE_UNIT_COUNT},
@@ -80,7 +83,8 @@ static const char *const not_kept[] = {
     "service/*/missing",         "service/*/healthy",     "service/*/wanted",
     "service/*/trial_withdrawn", "member/*/gone",         "realm/*/behind",
     "kith/audit_unwritten",      "member/*/audit_broken", "service/*/growing",
-    "kith/network_out",          "kith/ports_taken",      "kith/no_majority"};
+    "kith/network_out",          "kith/ports_taken",      "kith/no_majority",
+    "service/*/https_left",      "service/*/https_used",  "service/*/shared_user"};
 
 /* ---- words ---- */
 

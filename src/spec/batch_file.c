@@ -1,5 +1,6 @@
 #include "spec/batch_file.h"
 
+#include "base/name_index.h"
 #include "base/nearest.h"
 #include "spec/schema.h"
 #include "spec/service_file.h"
@@ -15,6 +16,7 @@ struct written {
     uint32_t after_n, deadline_ms;
     struct change change;
     struct batch_step step;
+    const struct written **before; /* the commands that step.after names */
     bool listed;
 };
 
@@ -238,15 +240,6 @@ static void read_command(struct schema_context *c, struct written *w)
 
 /* ---- what depends on what ---- */
 
-static uint32_t find(const struct written *all, uint32_t n, struct bytes name)
-{
-    uint32_t k = 0;
-
-    while (k < n && !bytes_equal(all[k].name, name))
-        k++;
-    return k;
-}
-
 static void refuse_after(struct schema_context *c, const struct written *all, uint32_t n,
                          const struct written *w, struct bytes name)
 {
@@ -262,18 +255,21 @@ static void refuse_after(struct schema_context *c, const struct written *all, ui
 }
 
 /* Each is the name of a command of the batch, or the id of another one. */
-static void read_after(struct schema_context *c, struct written *all, uint32_t n, struct written *w)
+static void read_after(struct schema_context *c, const struct written *all, uint32_t n,
+                       const struct name_index *names, struct written *w)
 {
     struct bytes *after = arena_array(c->mem, w->after_n, sizeof(*after));
     struct ulid *depends = arena_array(c->mem, w->after_n, sizeof(*depends));
 
     w->step.after = after;
     w->step.depends = depends;
-    if (w->name.len && &all[find(all, n, w->name)] != w)
+    w->before = arena_array(c->mem, w->after_n, sizeof(const struct written *));
+    if (w->name.len && name_index_find(names, w->name) != w)
         spec_error(c->errors, w->node->at, "name: " BYTES_FMT " is there twice",
                    BYTES_ARG(w->name));
     for (uint32_t k = 0; k < w->after_n; k++) {
-        if (find(all, n, w->after[k]) < n)
+        w->before[w->step.after_n] = name_index_find(names, w->after[k]);
+        if (w->before[w->step.after_n])
             after[w->step.after_n++] = w->after[k];
         else if (ulid_parse(&depends[w->step.depends_n], w->after[k]) == 0)
             w->step.depends_n++;
@@ -286,10 +282,8 @@ static void read_after(struct schema_context *c, struct written *all, uint32_t n
 static uint32_t waits_for(const struct written *all, uint32_t n, const struct written *w)
 {
     for (uint32_t k = 0; k < w->step.after_n; k++) {
-        uint32_t other = find(all, n, w->step.after[k]);
-
-        if (!all[other].listed)
-            return other;
+        if (!w->before[k]->listed)
+            return (uint32_t)(w->before[k] - all);
     }
     return n;
 }
@@ -322,8 +316,10 @@ static void put_in_order(struct schema_context *c, struct written *all, uint32_t
 
     ret->batch.steps = ret->steps = arena_array(c->mem, n, sizeof(*ret->steps));
     ret->paths = paths;
-    while (ret->batch.steps_n < n) {
-        uint32_t k = 0;
+    for (uint32_t first = 0; ret->batch.steps_n < n;) {
+        while (all[first].listed)
+            first++;
+        uint32_t k = first;
 
         while (k < n && (all[k].listed || waits_for(all, n, &all[k]) < n))
             k++;
@@ -348,14 +344,17 @@ static void read_commands(struct schema_context *c, const struct yaml_node *list
         return;
     }
     struct written *all = arena_array(c->mem, list->count, sizeof(*all));
+    struct name_index names = {0};
     uint32_t n = 0;
 
     for (const struct yaml_node *item = list->items; item; item = item->next) {
         all[n].node = item;
-        read_command(c, &all[n++]);
+        read_command(c, &all[n]);
+        (void)name_index_add(&names, all[n].name, &all[n], c->mem);
+        n++;
     }
     for (uint32_t k = 0; k < n && !c->errors->count; k++)
-        read_after(c, all, n, &all[k]);
+        read_after(c, all, n, &names, &all[k]);
     if (!c->errors->count)
         put_in_order(c, all, n, ret);
 }

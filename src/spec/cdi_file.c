@@ -1,5 +1,6 @@
 #include "spec/cdi_file.h"
 
+#include "base/name_index.h"
 #include "spec/yaml.h"
 
 #include <errno.h>
@@ -220,6 +221,7 @@ static void read_devices(const struct reading *r, const struct yaml_node *top, s
 {
     const struct yaml_node *list = get(r, top, "devices", YAML_LIST);
     struct cdi_device *devices = room_for(r, list, sizeof(*devices));
+    struct name_index names = {0};
 
     EACH(item, list)
     {
@@ -227,10 +229,8 @@ static void read_devices(const struct reading *r, const struct yaml_node *top, s
 
         device->name = required(r, item, "name");
         read_edits(r, item, device);
-        for (const struct cdi_device *other = devices; other < device; other++) {
-            if (bytes_equal(other->name, device->name))
-                spec_error(r->errors, item->at, "another device has this name");
-        }
+        if (name_index_add(&names, device->name, device, r->mem))
+            spec_error(r->errors, item->at, "another device has this name");
     }
     ret->devices = devices;
 }

@@ -257,6 +257,10 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
         return;
     }
     container_settings_check(c, spec, yaml_get(document, "container"));
+    if (yaml_get(run, "workdir") && spec->container.workdir.len &&
+        spec->container.workdir.data[0] != '/')
+        spec_error(c->errors, yaml_get(run, "workdir")->at,
+                   "run.workdir: must be an absolute path; write workdir: /app");
     if (exec && args)
         spec_error(
             c->errors, args->key_at,

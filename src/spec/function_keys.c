@@ -1,5 +1,6 @@
 #include "spec/function_keys.h"
 
+#include "base/controls.h"
 #include "base/subject.h"
 #include "jsonschema/schema_text.h"
 #include "spec/yaml_json.h"
@@ -207,6 +208,15 @@ void functions_check(struct schema_context *c, struct service_spec *spec,
 /* ---- writing ---- */
 
 /* JSON is YAML, too. */
+static void write_schema(struct buf *out, const char *key, struct bytes schema)
+{
+    if (!schema.len)
+        return;
+    buf_printf(out, "    %s: ", key);
+    controls_escape_json(out, schema);
+    buf_byte(out, '\n');
+}
+
 void functions_write(struct buf *out, const struct service_spec *s)
 {
     buf_str(out, s->functions_n ? "functions:\n" : "");
@@ -220,10 +230,8 @@ void functions_write(struct buf *out, const struct service_spec *s)
             yaml_write(out, f->about);
             buf_byte(out, '\n');
         }
-        if (f->input.len)
-            buf_printf(out, "    input: " BYTES_FMT "\n", BYTES_ARG(f->input));
-        if (f->output.len)
-            buf_printf(out, "    output: " BYTES_FMT "\n", BYTES_ARG(f->output));
+        write_schema(out, "input", f->input);
+        write_schema(out, "output", f->output);
         if (f->pure)
             buf_str(out, "    pure: true\n");
         if (f->idempotent)

@@ -1,5 +1,7 @@
 #include "spec/map_file.h"
 
+#include "base/name_index.h"
+
 int map_file_read(const struct schema *schema, const char *begin, void *ret, struct bytes text,
                   struct arena *mem, struct spec_errors *errors)
 {
@@ -19,22 +21,20 @@ int map_file_read(const struct schema *schema, const char *begin, void *ret, str
 }
 
 static void look_for_twins(struct schema_context *c, const struct schema_key *key,
-                           const struct yaml_node *list, const struct yaml_node *item)
+                           struct name_index *names, const struct yaml_node *item)
 {
     const struct yaml_node *name = yaml_get(item, "name");
 
-    for (const struct yaml_node *other = list->items; name && other != item; other = other->next) {
-        const struct yaml_node *named = yaml_get(other, "name");
-
-        if (named && bytes_equal(named->text, name->text))
-            spec_error(c->errors, name->at, "%s: " BYTES_FMT " is there twice: remove one",
-                       key->name, BYTES_ARG(name->text));
-    }
+    if (name && name_index_add(names, name->text, item, c->mem))
+        spec_error(c->errors, name->at, "%s: " BYTES_FMT " is there twice: remove one", key->name,
+                   BYTES_ARG(name->text));
 }
 
 bool map_file_list(struct schema_context *c, const struct schema_key *key,
                    const struct yaml_node *node)
 {
+    struct name_index names = {0};
+
     if (!schema_expect(c, key, node, YAML_LIST))
         return false;
     if (node->count > key->max_items) {
@@ -44,7 +44,7 @@ bool map_file_list(struct schema_context *c, const struct schema_key *key,
     for (const struct yaml_node *item = node->items; item; item = item->next) {
         if (!schema_expect(c, key, item, YAML_MAP))
             return false;
-        look_for_twins(c, key, node, item);
+        look_for_twins(c, key, &names, item);
     }
     return true;
 }

@@ -2,8 +2,8 @@
 
 #include "spec/units.h"
 #include "spec/yaml_write.h"
-
-#include <string.h>
+#include "wire/config_rules.h"
+#include "wire/ingress_names.h"
 
 static const struct {
     const char *name;
@@ -14,11 +14,17 @@ static const struct {
     {"response-time", BALANCING_RESPONSE_TIME}, {"hash", BALANCING_HASH},
 };
 
-static enum mesh_kind kind_of(struct bytes text)
+static void read_kind(struct mesh_spec *m, struct bytes text)
 {
-    return bytes_equal_str(text, "http")  ? MESH_KIND_HTTP
-           : bytes_equal_str(text, "tcp") ? MESH_KIND_TCP
-                                          : MESH_KIND_NONE;
+    m->http2 = bytes_equal_str(text, "http2") || bytes_equal_str(text, "grpc");
+    m->kind = bytes_equal_str(text, "http") || m->http2 ? MESH_KIND_HTTP
+              : bytes_equal_str(text, "tcp")            ? MESH_KIND_TCP
+                                                        : MESH_KIND_NONE;
+}
+
+static const char *kind_name(const struct mesh_spec *m)
+{
+    return m->kind == MESH_KIND_TCP ? "tcp" : m->http2 ? "http2" : "http";
 }
 
 void mesh_read(struct schema_context *c, const struct schema_key *key, const struct yaml_node *node,
@@ -28,33 +34,20 @@ void mesh_read(struct schema_context *c, const struct schema_key *key, const str
     const struct yaml_node *port = node->kind == YAML_MAP ? node->items : NULL;
 
     if (node->kind == YAML_TEXT)
-        m->kind = kind_of(node->text);
+        read_kind(m, node->text);
     else if (port && !port->next && port->kind == YAML_TEXT && schema_is_name(port->text)) {
-        m->kind = kind_of(port->key);
+        read_kind(m, port->key);
         m->port = port->text;
     }
     if (m->kind == MESH_KIND_NONE)
-        schema_refuse(c, key, node->at,
-                      "is http or tcp, or {http: PORT} by the name of one of its ports");
-}
-
-/* What a header's or cookie's name may have (RFC 9110, token), but for the few that HAProxy's file would take for
- * something else. */
-static bool is_token(struct bytes text)
-{
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t letter = text.data[i];
-
-        if (!(letter >= 'a' && letter <= 'z') && !(letter >= 'A' && letter <= 'Z') &&
-            !(letter >= '0' && letter <= '9') && letter != '-' && letter != '_' && letter != '.')
-            return false;
-    }
-    return text.len > 0 && text.len <= MESH_SPEC_HEADER_MAX;
+        schema_refuse(
+            c, key, node->at,
+            "is http, http2, grpc or tcp, or {http: PORT} by the name of one of its ports");
 }
 
 static bool read_by(struct mesh_spec *m, const struct yaml_node *by)
 {
-    if (!by || by->next || by->kind != YAML_TEXT || !is_token(by->text))
+    if (!by || by->next || by->kind != YAML_TEXT || !config_rules_is_token(by->text))
         return false;
     m->balance = BALANCING_HASH;
     if (bytes_equal_str(by->key, "header"))
@@ -83,11 +76,7 @@ void mesh_read_balance(struct schema_context *c, const struct schema_key *key,
                       "{header: NAME} or {cookie: NAME}");
 }
 
-#define STATUS_MIN 200
-#define STATUS_MAX 599
-#define ALL_PPM    1000000u
-/* A day: what is older misleads more than it helps. */
-#define STALE_MAX_MS 86400000u
+#define ALL_PPM 1000000u
 
 static void read_status(struct schema_context *c, const struct schema_key *key,
                         const struct yaml_node *node, void *field)
@@ -96,7 +85,8 @@ static void read_status(struct schema_context *c, const struct schema_key *key,
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    if (units_whole(node->text, &status) || status < STATUS_MIN || status > STATUS_MAX)
+    if (units_whole(node->text, &status) || status < CONFIG_RULES_STATUS_MIN ||
+        status > CONFIG_RULES_STATUS_MAX)
         schema_refuse(c, key, node->at, "is a status of HTTP, from 200 to 599");
     else
         ((struct mesh_answer *)field)->status = (uint16_t)status;
@@ -109,7 +99,7 @@ static const struct schema_key answer_keys[] = {
     {"type", "type: application/json", SCHEMA_TEXT, .offset = offsetof(struct mesh_answer, type),
      .min = 1, .max = MESH_ANSWER_TYPE_MAX},
     {"stale", "stale: 1h", SCHEMA_DURATION_MS, .offset = offsetof(struct mesh_answer, stale_ms),
-     .min = 1000, .max = STALE_MAX_MS},
+     .min = 1000, .max = CONFIG_RULES_DAY_MS},
 };
 static const struct schema answer_schema = {"an answer", "fallback.", answer_keys,
                                             SCHEMA_COUNT(answer_keys)};
@@ -170,29 +160,63 @@ static bool has_port(const struct service_spec *spec, struct bytes name)
 
 /* ---- who may call it ---- */
 
-static bool is_host(struct bytes text)
+/* A name, or a list of names. */
+static void read_names(struct schema_context *c, const struct schema_key *key,
+                       const struct yaml_node *node, void *field)
 {
-    return is_token(text) && !memchr(text.data, '_', text.len);
+    bool list = node->kind == YAML_LIST;
+    uint32_t count = list ? node->count : 1;
+
+    if (!count || count > INGRESS_NAMES_MAX) {
+        schema_refuse(c, key, node->at, "has 1 to %u names", (unsigned)INGRESS_NAMES_MAX);
+        return;
+    }
+    struct ingress_name *names = arena_array(c->mem, count, sizeof(*names));
+    const struct yaml_node *item = list ? node->items : node;
+
+    for (uint32_t i = 0; i < count; i++, item = item->next) {
+        if (item->kind != YAML_TEXT || !config_rules_is_host(item->text)) {
+            schema_refuse(
+                c, key, item->at,
+                "is a host name without scheme, port or path, a wildcard such as \"*.shop.example\", or a list of these");
+            return;
+        }
+        names[i].host = item->text;
+    }
+    ingress_names_set(field, names, count);
 }
 
-static bool is_path(struct bytes text)
+static void read_redirect(struct schema_context *c, const struct schema_key *key,
+                          const struct yaml_node *node, void *field)
 {
-    bool good = text.len && text.data[0] == '/';
+    struct schema_key plain = {key->name, key->example, .type = SCHEMA_BOOL};
+    bool redirects = true;
 
-    for (size_t i = 0; i < text.len; i++)
-        good = good &&
-               (text.data[i] == '/' || text.data[i] == '~' || is_token(bytes_of(text.data + i, 1)));
-    return good;
+    schema_read_value(c, &plain, node, &redirects);
+    ((struct mesh_spec *)field)->no_redirect = !redirects;
 }
 
 static const struct schema_key ingress_keys[] = {
-    {"host", "host: shop.example", SCHEMA_TEXT, .required = true,
-     .offset = offsetof(struct mesh_spec, host), .min = 1, .max = MESH_SPEC_HOST_MAX},
+    {"host", "host: shop.example", SCHEMA_CUSTOM, .required = true, .read = read_names},
     {"path", "path: /", SCHEMA_TEXT, .offset = offsetof(struct mesh_spec, path), .min = 1,
      .max = MESH_SPEC_PATH_MAX},
+    {"certificate", "certificate: shop-tls", SCHEMA_NAME,
+     .offset = offsetof(struct mesh_spec, certificate)},
+    {"redirect", "redirect: false", SCHEMA_CUSTOM, .read = read_redirect},
 };
-const struct schema mesh_ingress_schema = {"ingress", "ingress.", .keys = ingress_keys,
-                                           .count = SCHEMA_COUNT(ingress_keys)};
+static const struct schema ingress_schema = {"ingress", "ingress.", .keys = ingress_keys,
+                                             .count = SCHEMA_COUNT(ingress_keys)};
+
+void mesh_read_ingress(struct schema_context *c, const struct schema_key *key,
+                       const struct yaml_node *node, void *field)
+{
+    struct mesh_spec *m = &((struct service_spec *)field)->mesh;
+
+    if (node->kind == YAML_MAP)
+        schema_read(c, &ingress_schema, node, m);
+    else
+        read_names(c, key, node, m);
+}
 
 static void check_access(struct schema_context *c, struct mesh_spec *m,
                          const struct yaml_node *document)
@@ -206,25 +230,59 @@ static void check_access(struct schema_context *c, struct mesh_spec *m,
         return;
     if (!m->path.len)
         m->path = bytes_str("/");
+    struct buf why = {0};
+
     if (m->kind != MESH_KIND_HTTP)
         spec_error(c->errors, ingress->at, "ingress: is for services with mesh: http");
-    else if (!is_host(m->host))
-        spec_error(c->errors, ingress->at,
-                   "ingress.host: write the name alone, such as shop.example");
-    else if (!is_path(m->path))
-        spec_error(c->errors, ingress->at,
-                   "ingress.path: begins with / and has letters, digits, and /-._~");
+    else if (!config_rules_ingress(m, &why))
+        spec_error(c->errors, ingress->at, "%s", buf_cstr(&why));
+    else if (!config_rules_is_path(m->path))
+        spec_error(
+            c->errors, ingress->at,
+            "ingress.path: write the path as in a URL: / first, no ? or #, and %%20 for a space");
+    buf_deinit(&why);
+}
+
+/* `key` is mesh, or the ingress that implies it. */
+static void check_port(struct schema_context *c, struct service_spec *spec,
+                       const struct yaml_node *key)
+{
+    struct mesh_spec *m = &spec->mesh;
+    struct buf names = {0};
+
+    for (uint32_t i = 0; i < spec->ports_n; i++)
+        buf_printf(&names, "%s" BYTES_FMT, i ? ", " : "", BYTES_ARG(spec->ports[i].name));
+    if (!m->port.len && spec->ports_n == 1)
+        m->port = spec->ports[0].name;
+    if (!m->port.len && spec->ports_n)
+        spec_error(c->errors, key->at,
+                   BYTES_FMT
+                   ": the service has several ports (%s); choose one with mesh: {%s: NAME}",
+                   BYTES_ARG(key->key), buf_cstr(&names), kind_name(m));
+    else if (!m->port.len)
+        spec_error(
+            c->errors, key->at,
+            BYTES_FMT
+            ": the service has no port; declare one in ports, or with expose in a Compose file",
+            BYTES_ARG(key->key));
+    else if (!has_port(spec, m->port))
+        spec_error(c->errors, key->at,
+                   "mesh: there is no port " BYTES_FMT "; declare it in ports%s%s",
+                   BYTES_ARG(m->port), names.len ? ", or choose one of " : "", buf_cstr(&names));
+    buf_deinit(&names);
 }
 
 void mesh_check(struct schema_context *c, struct service_spec *spec,
                 const struct yaml_node *document)
 {
-    static const char *const others[] = {"balance", "fallback",       "traffic", "allow",
-                                         "ingress", "answer_timeout", "promote"};
+    static const char *const others[] = {"balance",   "fallback",       "traffic", "allow",
+                                         "shed_load", "answer_timeout", "promote"};
     const struct yaml_node *mesh = yaml_get(document, "mesh"),
                            *balance = yaml_get(document, "balance");
     struct mesh_spec *m = &spec->mesh;
 
+    if (!mesh && (mesh = yaml_get(document, "ingress")) != NULL)
+        m->kind = MESH_KIND_HTTP;
     for (size_t i = 0; !mesh && i < SCHEMA_COUNT(others); i++) {
         const struct yaml_node *other = yaml_get(document, others[i]);
 
@@ -238,14 +296,7 @@ void mesh_check(struct schema_context *c, struct service_spec *spec,
     check_access(c, m, document);
     if (m->promote_ms && m->traffic_n != 1)
         spec_error(c->errors, mesh->at, "promote: is for one trial; write traffic: {NAME: 10 %%}");
-    if (!m->port.len && spec->ports_n == 1)
-        m->port = spec->ports[0].name;
-    if (!m->port.len)
-        spec_error(c->errors, mesh->at, "mesh: of which port? Write mesh: {%s: NAME}, as in ports",
-                   m->kind == MESH_KIND_HTTP ? "http" : "tcp");
-    else if (!has_port(spec, m->port))
-        spec_error(c->errors, mesh->at, "mesh: there is no port " BYTES_FMT "; declare it in ports",
-                   BYTES_ARG(m->port));
+    check_port(c, spec, mesh);
     if (m->fallback.len && bytes_equal(m->fallback, spec->name))
         spec_error(c->errors, yaml_get(document, "fallback")->at,
                    "fallback: is another service than this one, or what is answered");
@@ -294,12 +345,27 @@ static void write_traffic(struct buf *out, const struct mesh_spec *m)
         buf_printf(out, "promote: %ums\n", (unsigned)m->promote_ms);
 }
 
+static void write_ingress(struct buf *out, const struct mesh_spec *m)
+{
+    buf_str(out, m->more_names_n ? "ingress: {host: [" : "ingress: {host: ");
+    for (uint32_t i = 0; i < ingress_names_count(m); i++) {
+        buf_str(out, i ? ", " : "");
+        yaml_write(out, ingress_names_get(m, i).host);
+    }
+    buf_str(out, m->more_names_n ? "], path: " : ", path: ");
+    yaml_write(out, m->path.len ? m->path : bytes_str("/"));
+    if (m->certificate.len) {
+        buf_str(out, ", certificate: ");
+        yaml_write(out, m->certificate);
+    }
+    buf_str(out, m->no_redirect ? ", redirect: false}\n" : "}\n");
+}
+
 void mesh_write(struct buf *out, const struct mesh_spec *m)
 {
     if (m->kind == MESH_KIND_NONE)
         return;
-    buf_printf(out, "mesh: {%s: " BYTES_FMT "}\n", m->kind == MESH_KIND_HTTP ? "http" : "tcp",
-               BYTES_ARG(m->port));
+    buf_printf(out, "mesh: {%s: " BYTES_FMT "}\n", kind_name(m), BYTES_ARG(m->port));
     write_fallback(out, m);
     write_traffic(out, m);
     for (uint32_t i = 0; i < m->allow_n; i++) {
@@ -308,11 +374,12 @@ void mesh_write(struct buf *out, const struct mesh_spec *m)
     }
     if (m->allow_n)
         buf_str(out, "]\n");
+    if (m->sheds_load)
+        buf_str(out, "shed_load: true\n");
     if (m->answer_ms)
         buf_printf(out, "answer_timeout: %ums\n", (unsigned)m->answer_ms);
     if (m->host.len)
-        buf_printf(out, "ingress: {host: " BYTES_FMT ", path: " BYTES_FMT "}\n", BYTES_ARG(m->host),
-                   BYTES_ARG(m->path));
+        write_ingress(out, m);
     if (m->header.len)
         buf_printf(out, "balance: {header: \"" BYTES_FMT "\"}\n", BYTES_ARG(m->header));
     else if (m->cookie.len)

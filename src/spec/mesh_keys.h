@@ -3,13 +3,14 @@
 /*
  * The keys of a service document that say how others reach it through the mesh:
  *
- *     mesh: http                     or tcp; {http: PORTNAME} where it has several ports
+ *     mesh: http                     or http2, grpc, tcp; {http: PORTNAME} where it has several ports
  *     balance: adaptive              or round-robin, weighted, least-connections, response-time, hash (by the client's
  *                                    address), {header: NAME}, {cookie: NAME}
  *     fallback: NAME                 another service, which answers while this one has nobody who can; or
  *                                    {status: 503, text: "back soon", type: text/plain}
  *     allow: [web, admin]            who may call it; default: everybody
- *     ingress: {host: shop.example, path: /}   on hosts with --ingress it is reached from outside
+ *     ingress: shop.example          or {host: shop.example, path: /}: it is reached from outside; implies mesh: http
+ *     shed_load: true                HTTP: requests that an overloaded endpoint cannot serve get 503
  *     answer_timeout: 15m            HTTP: 504 when an answer has not begun by then, or is silent for so long
  *     traffic: {api-v2: 10 %}        a trial: so much goes to another service, or to its own endpoints with that tag
  *     promote: 10m                   when it does well for so long it gets twice as much, and so on up to all
@@ -28,7 +29,8 @@ void mesh_read_fallback(struct schema_context *c, const struct schema_key *key,
 void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field);
 
-extern const struct schema mesh_ingress_schema; /* into struct mesh_spec */
+void mesh_read_ingress(struct schema_context *c, const struct schema_key *key,
+                       const struct yaml_node *node, void *field);
 
 /* Once all keys were read. */
 void mesh_check(struct schema_context *c, struct service_spec *spec,

@@ -377,21 +377,27 @@ static bool is_border(struct bytes text, size_t line)
     return bytes_starts(bytes_of(text.data + line, text.len - line), bytes_str("---"));
 }
 
-/* The lines of the document that has this one: from one --- to the next. */
-static struct bytes source_of(struct bytes text, uint32_t line)
-{
-    size_t from = 0, at = 0;
+struct cursor { /* the start of a line */
+    size_t offset;
+    uint32_t line;
+};
 
-    for (uint32_t i = 1; at < text.len; i++) {
+/* The lines of the document that has this one: from one --- to the next. The search goes on from the cursor. */
+static struct bytes source_of(struct bytes text, uint32_t line, struct cursor *cursor)
+{
+    size_t from = cursor->offset, at = from;
+
+    for (; at < text.len; cursor->line++) {
         const uint8_t *end = memchr(text.data + at, '\n', text.len - at);
         size_t next = end ? (size_t)(end + 1 - text.data) : text.len;
 
-        if (is_border(text, at) && i > line)
+        if (is_border(text, at) && cursor->line > line)
             break;
         if (is_border(text, at))
             from = next;
         at = next;
     }
+    cursor->offset = at;
     return bytes_of(text.data + from, at - from);
 }
 
@@ -444,6 +450,8 @@ int rule_file_read(const struct rule_spec **ret, size_t *ret_n, struct bytes tex
 
     if (r)
         return r;
+    struct cursor cursor = {.line = 1};
+
     if (!document)
         spec_error(errors, (struct spec_at){0}, "there is no rule; begin with rule: NAME");
     for (; document && !errors->count; document = document->next) {
@@ -458,7 +466,7 @@ int rule_file_read(const struct rule_spec **ret, size_t *ret_n, struct bytes tex
                 spec_error(errors, document->at, "rule: " BYTES_FMT " is there twice",
                            BYTES_ARG(specs[n].name));
         }
-        specs[n].source = source_of(text, document->at.line);
+        specs[n].source = source_of(text, document->at.line, &cursor);
         if (!errors->count)
             check(&c, document, &specs[n++]);
     }

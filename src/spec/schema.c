@@ -1,5 +1,6 @@
 #include "spec/schema.h"
 
+#include "base/name_index.h"
 #include "base/nearest.h"
 #include "spec/units.h"
 #include "wire/wire.h"
@@ -342,14 +343,12 @@ static void read_list(struct schema_context *c, const struct schema_key *key,
 static void refuse_twice(struct schema_context *c, const struct schema_key *key,
                          const struct yaml_node *list)
 {
+    struct name_index seen = {0};
+
     for (const struct yaml_node *item = list->items; item; item = item->next) {
-        for (const struct yaml_node *other = list->items; other != item; other = other->next) {
-            if (other->kind != YAML_TEXT || !bytes_equal(item->text, other->text))
-                continue;
+        if (item->kind == YAML_TEXT && name_index_add(&seen, item->text, item, c->mem))
             spec_error(c->errors, item->at, "%s%s: %.*s is listed twice: remove one", c->prefix,
                        key->name, QUOTE(item->text));
-            break;
-        }
     }
 }
 

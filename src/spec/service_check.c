@@ -14,6 +14,7 @@
 #include "spec/scale_keys.h"
 #include "spec/secret_keys.h"
 #include "spec/service_file.h"
+#include "wire/config_rules.h"
 
 #include <string.h>
 
@@ -35,18 +36,6 @@ static bool is_among(struct bytes name, const struct bytes *list, uint32_t count
             return true;
     }
     return false;
-}
-
-/* Where a byte of a scalar stands; of one over several lines only the begin is known. */
-static struct spec_at inside(const struct yaml_node *node, size_t offset)
-{
-    struct spec_at at = node->at;
-
-    if (node->block)
-        return at;
-    for (size_t i = 0; i < offset; i++)
-        at.column += (node->text.data[i] & 0xc0) != 0x80;
-    return at;
 }
 
 /* ${slot.1.client}: another slot of the service, in a file, which is written anew when it changes. */
@@ -122,9 +111,14 @@ static void check_text(struct schema_context *c, const struct service_spec *spec
                        const struct yaml_node *node, bool in_file)
 {
     struct variable v = {0};
+    struct spec_at at = node->at;
+    size_t counted = 0;
 
-    while (variable_next(node->text, v.end, &v))
-        check_variable(c, spec, &v, in_file, inside(node, v.start));
+    while (variable_next(node->text, v.end, &v)) {
+        for (; !node->block && counted < v.start; counted++) /* a block has only its start */
+            at.column += (node->text.data[counted] & 0xc0) != 0x80;
+        check_variable(c, spec, &v, in_file, at);
+    }
 }
 
 static void check_texts(struct schema_context *c, const struct service_spec *spec,
@@ -272,6 +266,16 @@ static void check_needs(struct schema_context *c, const struct service_spec *spe
     }
 }
 
+static void check_config_rules(struct schema_context *c, const struct service_spec *spec,
+                               const struct yaml_node *document)
+{
+    struct buf why = {0};
+
+    if (!c->errors->count && !config_rules_check(spec, &why))
+        spec_error(c->errors, document->at, "%s", buf_cstr(&why));
+    buf_deinit(&why);
+}
+
 static void check_size(struct schema_context *c, const struct service_spec *spec,
                        const struct yaml_node *document)
 {
@@ -319,5 +323,6 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     scale_check(c, spec, document);
     abroad_check(c, spec, document);
     functions_check(c, spec, document);
+    check_config_rules(c, spec, document);
     check_size(c, spec, document);
 }

@@ -1,5 +1,6 @@
 #include "spec/service_file.h"
 
+#include "base/name_index.h"
 #include "graph/cycles.h"
 #include "spec/edge_keys.h"
 #include "spec/service_check.h"
@@ -12,7 +13,8 @@ struct file {
     struct service_spec *specs;
     const struct yaml_node **documents; /* of specs[i] */
     uint32_t count;
-    struct graph *graph; /* of needs; a service's id is its number */
+    struct name_index names; /* of specs */
+    struct graph *graph;     /* of needs; a service's id is its number */
 };
 
 static struct ulid id_of(uint32_t number)
@@ -28,11 +30,9 @@ static uint32_t number_of(const struct ulid *id)
 /* The first service of that name; f->count when there is none. */
 static uint32_t find(const struct file *f, struct bytes name)
 {
-    uint32_t i = 0;
+    const struct service_spec *spec = name_index_find(&f->names, name);
 
-    while (i < f->count && !bytes_equal(f->specs[i].name, name))
-        i++;
-    return i;
+    return spec ? (uint32_t)(spec - f->specs) : f->count;
 }
 
 static bool is_compose(const struct yaml_node *document)
@@ -73,6 +73,7 @@ static void read_document(struct file *f, const struct yaml_node *document)
         spec_error(f->c->errors, yaml_get(document, "service")->at,
                    "service: " BYTES_FMT " is defined twice, first in line %u: remove one",
                    BYTES_ARG(spec->name), f->documents[other]->at.line);
+    (void)name_index_add(&f->names, spec->name, spec, f->c->mem);
     f->documents[f->count++] = document;
 }
 
@@ -115,8 +116,33 @@ static void add_needs(struct file *f, uint32_t from)
     }
 }
 
+enum visit { UNVISITED, ON_PATH, NO_CYCLE };
+
+static bool reaches_cycle(const struct file *f, uint32_t from, uint8_t *visits)
+{
+    if (from == f->count || visits[from] != UNVISITED)
+        return from < f->count && visits[from] == ON_PATH;
+    const struct yaml_node *needs = yaml_get(f->documents[from], "needs");
+
+    visits[from] = ON_PATH;
+    for (const struct yaml_node *item = needs ? needs->items : NULL; item; item = item->next) {
+        if (reaches_cycle(f, find(f, edge_keys_name(needs, item).text), visits))
+            return true;
+    }
+    visits[from] = NO_CYCLE;
+    return false;
+}
+
+/* The graph names the edge that closes a cycle, but may reorder itself for each edge. So it is built only then. */
 static void check_cycles(struct file *f)
 {
+    uint8_t visits[SERVICE_FILE_MAX_SERVICES] = {UNVISITED};
+    uint32_t first = 0;
+
+    while (first < f->count && !reaches_cycle(f, first, visits))
+        first++;
+    if (first == f->count)
+        return;
     f->graph = graph_new();
     for (uint32_t i = 0; i < f->count; i++)
         add_needs(f, i);

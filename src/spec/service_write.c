@@ -451,6 +451,8 @@ void service_write(struct buf *out, const struct service_spec *s)
     if (s->order != UPDATE_ORDER_DEFAULT)
         buf_printf(out, "order: %s\n",
                    s->order == UPDATE_ORDER_STOP_FIRST ? "stop-first" : "start-first");
+    if (s->parallelism)
+        buf_printf(out, "parallelism: %u\n", s->parallelism);
     if (s->priority)
         buf_printf(out, "priority: %u\n", s->priority);
     write_sla(out, &s->sla);

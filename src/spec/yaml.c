@@ -1,5 +1,6 @@
 #include "spec/yaml.h"
 
+#include "base/name_index.h"
 #include "spec/yaml_text.h"
 
 #include <libfyaml.h>
@@ -14,6 +15,7 @@ struct builder {
     struct yaml_node *documents, **documents_end;
     struct yaml_node *open[YAML_MAX_DEPTH]; /* maps and lists that have begun */
     struct yaml_node **ends[YAML_MAX_DEPTH];
+    struct name_index keys[YAML_MAX_DEPTH]; /* of the open maps */
     uint32_t depth;
     bool has_key; /* of the innermost map: the next node is its value */
     struct bytes key;
@@ -48,16 +50,15 @@ static size_t odd_blank(struct bytes text, size_t at)
 
 #define ODD_BLANK "a blank that is no space, as copied from a web page: write a space instead"
 
-static int refuse_repeated(struct builder *b, const struct yaml_node *map)
+static int refuse_repeated(struct builder *b, const struct yaml_node *value)
 {
-    for (const struct yaml_node *item = map->items; item; item = item->next) {
-        if (!bytes_equal(item->key, b->key))
-            continue;
-        spec_error(b->errors, b->key_at, BYTES_FMT ": given twice, first in line %u: remove one",
-                   BYTES_ARG(b->key), item->key_at.line);
-        return SPEC_BAD;
-    }
-    return 0;
+    const struct yaml_node *first = name_index_add(&b->keys[b->depth - 1], b->key, value, b->mem);
+
+    if (!first)
+        return 0;
+    spec_error(b->errors, b->key_at, BYTES_FMT ": given twice, first in line %u: remove one",
+               BYTES_ARG(b->key), first->key_at.line);
+    return SPEC_BAD;
 }
 
 /* Puts the node where the builder stands: a document, an item, or the value of a key. */
@@ -75,7 +76,7 @@ static int attach(struct builder *b, struct yaml_node *node)
     struct yaml_node *parent = b->open[b->depth - 1];
 
     if (parent->kind == YAML_MAP) {
-        if (refuse_repeated(b, parent))
+        if (refuse_repeated(b, node))
             return SPEC_BAD;
         node->key = b->key;
         node->key_at = b->key_at;
@@ -112,6 +113,7 @@ static int open_collection(struct builder *b, struct fy_event *event, enum yaml_
         return SPEC_BAD;
     }
     b->open[b->depth] = node;
+    b->keys[b->depth] = (struct name_index){0};
     b->ends[b->depth++] = &node->items;
     return 0;
 }

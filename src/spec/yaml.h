@@ -16,7 +16,7 @@
 
 #define YAML_MAX_BYTES (1024 * 1024)
 #define YAML_MAX_NODES 100000
-#define YAML_MAX_ITEMS 1024 /* in one map or list; looking for repeated keys costs its square */
+#define YAML_MAX_ITEMS 1024 /* in one map or list */
 #define YAML_MAX_DEPTH 16
 
 enum yaml_kind { YAML_NULL, YAML_TEXT, YAML_LIST, YAML_MAP };

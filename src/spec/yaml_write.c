@@ -1,5 +1,7 @@
 #include "spec/yaml_write.h"
 
+#include "base/controls.h"
+
 /* Stands for itself, whatever reads it: letters, and nothing that other YAML readers take for something else. */
 static bool is_plain(struct bytes text)
 {
@@ -29,15 +31,18 @@ void yaml_write(struct buf *out, struct bytes text)
     buf_byte(out, '"');
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
+        uint32_t control = 0;
+        size_t len = controls_at(text, i, &control);
 
         if (c == '"' || c == '\\')
             buf_printf(out, "\\%c", c);
         else if (c == '\n')
             buf_str(out, "\\n");
-        else if (c < 0x20 || c == 0x7f)
-            buf_printf(out, "\\x%02x", c);
+        else if (len)
+            buf_printf(out, len == 1 ? "\\x%02x" : "\\u%04x", control);
         else
             buf_byte(out, c);
+        i += len ? len - 1 : 0;
     }
     buf_byte(out, '"');
 }
@@ -46,12 +51,13 @@ void yaml_write(struct buf *out, struct bytes text)
 static bool is_block(struct bytes text)
 {
     bool several = false;
+    uint32_t control;
 
     if (text.len < 2 || text.data[0] == ' ' || text.data[0] == '\n' ||
         (text.data[text.len - 1] == '\n' && text.data[text.len - 2] == '\n'))
         return false;
     for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] != '\n' && (text.data[i] < 0x20 || text.data[i] == 0x7f))
+        if (text.data[i] != '\n' && controls_at(text, i, &control))
             return false;
         several = several || text.data[i] == '\n';
     }

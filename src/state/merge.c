@@ -59,6 +59,7 @@ static const struct table_law laws[] = {
     [TABLE_ID_DECISION] = {&decision_row_struct, RULE_MAJOR, false, 1, 32},
     [TABLE_ID_VOTERS] = {&voters_row_struct, RULE_MAJOR, false, 1, 32},
     [TABLE_ID_SECRET] = {&secret_row_struct, RULE_MAJOR, true, 1, 64},
+    [TABLE_ID_CERTIFICATE] = {&certificate_row_struct, RULE_MAJOR, false, 16, 16},
     [TABLE_ID_STACK] = {&stack_row_struct, RULE_STAMP, false, 2, STATE_KEY_MAX},
     [TABLE_ID_SEALING_KEY] = {&sealing_key_row_struct, RULE_STAMP, false, 65, 65},
     [TABLE_ID_PAST_EDGES] = {&past_edges_row_struct, RULE_STAMP, false, 16, 16},

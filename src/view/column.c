@@ -265,3 +265,24 @@ json_t *column_text_or_id(struct bytes text, const struct ulid *id)
         return json_stringn((const char *)text.data, text.len);
     return ulid_is_zero(id) ? json_null() : json_string(ulid_text(id).s);
 }
+
+json_t *column_size(uint64_t bytes)
+{
+    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    double amount = (double)bytes / 1024;
+    size_t unit = 0;
+
+    if (amount <= 0)
+        return json_null();
+    for (; amount >= 1024; unit++)
+        amount /= 1024;
+    return json_sprintf("%.*f %s", unit && amount < 100, amount, units[unit]);
+}
+
+json_t *column_short_digest(struct bytes digest)
+{
+    enum { PREFIX = sizeof("sha256:") - 1, SHOWN = 12 };
+
+    return digest.len < PREFIX + SHOWN ? json_null()
+                                       : json_stringn((const char *)digest.data + PREFIX, SHOWN);
+}

@@ -44,6 +44,10 @@ struct columns { /* of one struct */
     const struct columns name##_columns = {&wire##_struct, name##_items,                           \
                                            sizeof(name##_items) / sizeof(name##_items[0])}
 
+/* For cells of tables: 1.5 MiB, or null for 0; the first digits of a digest, or null. */
+json_t *column_size(uint64_t bytes);
+json_t *column_short_digest(struct bytes digest);
+
 /* For columns that are made: a name if there is one, else the id; null for neither. */
 json_t *column_text_or_id(struct bytes text, const struct ulid *id);
 

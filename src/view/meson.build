@@ -14,6 +14,8 @@ kith_view = static_library(
         'graph_fields.c',
         'graph_tree.c',
         'heal_fields.c',
+        'ingress_fields.c',
+        'image_fields.c',
         'job_fields.c',
         'port_fields.c',
     'volume_fields.c',

@@ -9,6 +9,8 @@
 #include "view/flag_fields.h"
 #include "view/graph_fields.h"
 #include "view/heal_fields.h"
+#include "view/image_fields.h"
+#include "view/ingress_fields.h"
 #include "view/job_fields.h"
 #include "view/port_fields.h"
 #include "view/safe.h"
@@ -109,6 +111,7 @@ static const struct column member_items[] = {
     {.name = "back_by", .title = "BACK_BY", .wide = true, .field = "back_ms", .as = COLUMN_TIME},
     {.name = "started", .title = "STARTED", .wide = true, .field = "started_ms", .as = COLUMN_TIME},
     {.name = "version", .title = "VERSION", .wide = true, .field = "version"},
+    {.name = "architecture", .title = "ARCH", .wide = true, .field = "architecture"},
     {.name = "votes", .title = "VOTES", .wide = true, .field = "votes"},
     {.name = "capacity", .title = "CAPACITY", .wide = true, .field = "capacity"},
     {.name = "drained", .field = "drained"},
@@ -389,6 +392,10 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_WHY, .columns = &why_columns, .text = "lines"},
     {.kind = WIRE_EVENTS, .list = "events", .columns = &event_columns},
     {.kind = WIRE_CONFLICT_LIST, .list = "conflicts", .columns = &conflict_columns},
+    {.kind = WIRE_IMAGE_LIST, .list = "images", .columns = &image_columns},
+    {.kind = WIRE_INGRESS_INFO, .columns = &ingress_columns},
+    {.kind = WIRE_CERTIFICATE_LIST, .list = "certificates", .columns = &certificate_columns},
+    {.kind = WIRE_HTTPS_INFO, .columns = &https_columns},
     {.kind = WIRE_AUDIT_SETTINGS, .columns = &audit_settings_columns},
     {.kind = WIRE_AUDIT_VERDICTS, .list = "logs", .columns = &audit_verdict_columns},
     {.kind = WIRE_RESIDENCY_REPORT, .list = "items", .columns = &residency_item_columns},

@@ -102,6 +102,8 @@ static const struct column service_items[] = {
     {.title = "COORDINATOR", .as = COLUMN_MADE, .make = service_coordinator},
     {.name = "spec_id", .title = "SPEC", .wide = true, .field = "spec_id"},
     {.name = "version", .field = "version"},
+    {.name = "image", .title = "IMAGE", .wide = true, .field = "image"},
+    {.name = "digest", .title = "DIGEST", .wide = true, .field = "digest"},
     {.name = "aliases", .title = "ALIASES", .wide = true, .field = "aliases"},
     {.name = "held", .title = "HELD", .wide = true, .field = "held"},
     {.name = "registered", .title = "REGISTERED", .wide = true, .field = "registered"},
@@ -230,11 +232,19 @@ static const struct column graph_items[] = {
 };
 COLUMNS(graph, service_graph);
 
+static json_t *version_digest(const void *item)
+{
+    return column_short_digest(((const struct version_info *)item)->digest);
+}
+
 static const struct column version_items[] = {
     {.name = "id", .title = "VERSION", .field = "id"},
     {.name = "at", .title = "APPLIED", .field = "at_ms", .as = COLUMN_TIME},
     {.name = "runs", .title = "RUNS", .field = "runs"},
     {.name = "state", .title = "STATE", .field = "state"},
+    {.name = "image", .title = "IMAGE", .field = "image"},
+    {.name = "digest", .field = "digest"},
+    {.title = "DIGEST", .as = COLUMN_MADE, .make = version_digest},
     {.name = "why", .title = "WHY", .field = "why"},
 };
 static COLUMNS(version, version_info);

@@ -2,9 +2,7 @@
 
 #include "wire/gen/stack.h"
 
-#define DIGEST_PREFIX_LEN 7  /* "sha256:" */
-#define DIGEST_SHOWN_LEN  12 /* as Docker abbreviates it */
-#define UNREADY_SHOWN     3
+#define UNREADY_SHOWN 3
 
 static json_t *ready_of_service(const void *item)
 {
@@ -15,11 +13,7 @@ static json_t *ready_of_service(const void *item)
 
 static json_t *short_digest(const void *item)
 {
-    const struct stack_service *s = item;
-
-    if (s->digest.len < DIGEST_PREFIX_LEN + DIGEST_SHOWN_LEN)
-        return json_null();
-    return json_stringn((const char *)s->digest.data + DIGEST_PREFIX_LEN, DIGEST_SHOWN_LEN);
+    return column_short_digest(((const struct stack_service *)item)->digest);
 }
 
 static const struct column stack_service_items[] = {

@@ -4,15 +4,7 @@
 
 static json_t *size(const void *item)
 {
-    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    double amount = (double)((const struct volume_info *)item)->bytes / 1024;
-    size_t unit = 0;
-
-    if (amount <= 0)
-        return json_null();
-    for (; amount >= 1024; unit++)
-        amount /= 1024;
-    return json_sprintf("%.*f %s", unit && amount < 100, amount, units[unit]);
+    return column_size(((const struct volume_info *)item)->bytes);
 }
 
 /* A volume that nothing can reach is not shown as ready. */

@@ -5,6 +5,7 @@
 #include "base/relpath.h"
 #include "base/stack_names.h"
 #include "base/volume_names.h"
+#include "wire/image_reference.h"
 
 #include <stdarg.h>
 #include <string.h>
@@ -220,6 +221,8 @@ bool container_rules_settings(const struct service_spec *spec, struct buf *why)
 
     if (ok && !c->image.len && !wire_is_zero(&container_spec_struct, c))
         return refuse(why, "it has container settings or mounts, but no image");
+    if (ok && bytes_starts(c->image, bytes_str(IMAGE_REFERENCE_LOGIN)))
+        return refuse(why, "the name of an image cannot begin with " IMAGE_REFERENCE_LOGIN);
     if (ok && c->digest.len &&
         (!bytes_starts(c->digest, sha256) ||
          !blob_digest_ok(bytes_of(c->digest.data + sha256.len, c->digest.len - sha256.len))))

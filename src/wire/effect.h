@@ -40,14 +40,17 @@ enum effect_kind {
     EFFECT_LOOKUP,     /* what applications of this host read about some services and members */
     EFFECT_MESH_TRUST, /* whose certificates count in the mesh of this host; see proto/trust.toml */
     EFFECT_MESH_RELAY, /* calls between clusters; likewise */
-    EFFECT_NETWORK,    /* the private networks of this host as a whole: EVENT_NETWORK answers */
-    EFFECT_KEYS,       /* keys and sessions as they are now, for whoever shows them */
-    EFFECT_EXPORT,     /* what is to be kept for people in a file of its own */
-    EFFECT_LOG,        /* a line for the daemon's log */
-    EFFECT_COUNT,      /* tell what is counted outside the machine: EVENT_COUNTED answers */
-    EFFECT_BACKUP,     /* write what is stored into a file: EVENT_BACKED_UP answers */
-    EFFECT_STREAM,     /* a member may have a byte stream to this host; or may have none any more */
-    EFFECT_DISCARD,    /* the instance `clean` has left this host: its writable layer is removed */
+    EFFECT_INGRESS,    /* where this host accepts requests from outside; see proto/ingress.toml */
+    EFFECT_CERTIFICATES, /* what its ingress serves HTTPS with; see proto/https.toml */
+    EFFECT_ACME,         /* a step towards a certificate: EVENT_ACME answers */
+    EFFECT_NETWORK,      /* the private networks of this host as a whole: EVENT_NETWORK answers */
+    EFFECT_KEYS,         /* keys and sessions as they are now, for whoever shows them */
+    EFFECT_EXPORT,       /* what is to be kept for people in a file of its own */
+    EFFECT_LOG,          /* a line for the daemon's log */
+    EFFECT_COUNT,        /* tell what is counted outside the machine: EVENT_COUNTED answers */
+    EFFECT_BACKUP,       /* write what is stored into a file: EVENT_BACKED_UP answers */
+    EFFECT_STREAM,  /* a member may have a byte stream to this host; or may have none any more */
+    EFFECT_DISCARD, /* the instance `clean` has left this host: its writable layer is removed */
     EFFECT_BLOB,
     EFFECT_IMAGES,
     EFFECT_MOVE_DATA, /* bring a service's data folder here: EVENT_DATA_MOVED answers */
@@ -149,6 +152,17 @@ struct effect_lease {
     kith_time until_us; /* as event.boot_us */
 };
 
+/* See daemon/probe/open_requests.h. */
+struct open_requests {
+    const struct bound_port *ports; /* none: no request is counted, but any listener */
+    uint32_t ports_n;
+    uint32_t pid;       /* of a process in the instance's network namespace; 0: it has the host's */
+    uint32_t waited_ms; /* since the first count */
+    bool proxied;       /* its clients come through the mesh */
+    bool listeners;     /* listening sockets are counted instead, and the check passes with one */
+    struct bytes addr;  /* only listeners that accept connections to it; empty: any */
+};
+
 struct effect_check {
     struct ulid instance; /* zero: a port of another host, to see whether anybody listens there */
     uint64_t number;      /* repeated in the answer; an old one is ignored */
@@ -164,7 +178,8 @@ struct effect_check {
     uint32_t timeout_ms;
     const struct check_plan *
         plan; /* in place of all of these; instance: the registration, or the node for checks of the host */
-    bool elsewhere; /* other hosts than its target may be asked, too */
+    bool elsewhere;                /* other hosts than its target may be asked, too */
+    struct open_requests requests; /* in place of `kind`: it passes when there are none */
 };
 
 struct effect_read_log {
@@ -237,6 +252,7 @@ struct lookup_endpoint {
     enum endpoint_health health;
     bool by_host;              /* its health is that of its host's checks */
     bool tunneled;             /* it has a private address, which is reached through WireGuard */
+    bool in_transition;        /* it is starting or leaving on this host */
     enum endpoint_health own;  /* by_host: what it would be without them */
     struct bytes registration; /* its name; empty: Kith started it */
     uint32_t ttl_ms;           /* of a registration that has to be renewed */
@@ -430,7 +446,10 @@ struct effect_blob {
 enum images_task {
     IMAGES_TASK_CATALOG, /* stores the image_catalog `order`; the result is an image_inventory */
     IMAGES_TASK_COPY,    /* fetches the reference `order` from another host */
+    IMAGES_TASK_PRUNE,   /* removes the images that are neither in the catalog nor in use */
     IMAGES_TASK_RESOLVE, /* `order` is a resolve_order; the result is resolved_images */
+    IMAGES_TASK_PUSH,    /* `order` is a push_order; the result is a push_result */
+    IMAGES_TASK_LAYER,   /* `order` is a put_layer; the result is layer_received */
 };
 
 struct effect_images {
@@ -475,6 +494,9 @@ struct effect {
         struct effect_lookup lookup;
         struct effect_mesh_trust mesh_trust;
         struct effect_mesh_relay mesh_relay;
+        struct effect_ingress ingress;
+        struct effect_certificates certificates;
+        struct effect_acme acme;
         struct network_plan network;
         struct effect_keys keys;
         struct effect_backup backup;

@@ -122,6 +122,16 @@ static const struct wire_field effect_clean_fields[] = {
 };
 TABLE(effect_clean);
 
+static const struct wire_field open_requests_fields[] = {
+    TABLE_LIST(open_requests, 1, ports, STRUCT, .sub = &bound_port_struct),
+    TABLE_FIELD(open_requests, 2, pid, U32),
+    TABLE_FIELD(open_requests, 3, proxied, BOOL),
+    TABLE_FIELD(open_requests, 4, waited_ms, U32),
+    TABLE_FIELD(open_requests, 5, listeners, BOOL),
+    TABLE_FIELD(open_requests, 6, addr, STR),
+};
+TABLE(open_requests);
+
 static const struct wire_field effect_check_fields[] = {
     TABLE_FIELD(effect_check, 1, instance, ULID),
     TABLE_FIELD(effect_check, 2, number, U64),
@@ -136,6 +146,7 @@ static const struct wire_field effect_check_fields[] = {
     TABLE_FIELD(effect_check, 11, plan, STRUCT, .optional = true,
                 .item_size = sizeof(struct check_plan), .sub = &check_plan_struct),
     TABLE_FIELD(effect_check, 12, elsewhere, BOOL),
+    TABLE_FIELD(effect_check, 13, requests, STRUCT, .sub = &open_requests_table),
 };
 TABLE(effect_check);
 
@@ -204,6 +215,7 @@ static const struct wire_field lookup_endpoint_fields[] = {
     TABLE_LIST(lookup_endpoint, 16, checks, STRUCT, .sub = &endpoint_check_struct),
     TABLE_FIELD(lookup_endpoint, 17, by_host, BOOL),
     TABLE_FIELD(lookup_endpoint, 40, tunneled, BOOL),
+    TABLE_FIELD(lookup_endpoint, 41, in_transition, BOOL),
     TABLE_FIELD(lookup_endpoint, 18, own, ENUM, .names = &endpoint_health_enum),
     TABLE_FIELD(lookup_endpoint, 19, version, ULID),
 };
@@ -340,11 +352,11 @@ static const struct wire_field effect_blob_fields[] = {
 TABLE(effect_blob);
 
 static const struct wire_enum_value images_task_values[] = {
-    {IMAGES_TASK_CATALOG, "catalog"},
-    {IMAGES_TASK_COPY, "copy"},
-    {IMAGES_TASK_RESOLVE, "resolve"},
+    {IMAGES_TASK_CATALOG, "catalog"}, {IMAGES_TASK_COPY, "copy"}, {IMAGES_TASK_PRUNE, "prune"},
+    {IMAGES_TASK_RESOLVE, "resolve"}, {IMAGES_TASK_PUSH, "push"}, {IMAGES_TASK_LAYER, "layer"},
 };
-static const struct wire_enum images_task_enum = {"images_task", images_task_values, 3};
+static const struct wire_enum images_task_enum = {
+    "images_task", images_task_values, sizeof(images_task_values) / sizeof(*images_task_values)};
 
 static const struct wire_field effect_images_fields[] = {
     TABLE_FIELD(effect_images, 1, number, U64),
@@ -414,6 +426,9 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_LOOKUP] = {"lookup", &effect_lookup_table},
     [EFFECT_MESH_TRUST] = {"mesh-trust", &effect_mesh_trust_struct},
     [EFFECT_MESH_RELAY] = {"mesh-relay", &effect_mesh_relay_struct},
+    [EFFECT_INGRESS] = {"ingress", &effect_ingress_struct},
+    [EFFECT_CERTIFICATES] = {"certificates", &effect_certificates_struct},
+    [EFFECT_ACME] = {"acme", &effect_acme_struct},
     [EFFECT_NETWORK] = {"network", &network_plan_struct},
     [EFFECT_KEYS] = {"keys", &effect_keys_table},
     [EFFECT_EXPORT] = {"export", &effect_export_table},

@@ -38,6 +38,7 @@ enum event_kind {
     EVENT_NETWORK,       /* answer to EFFECT_NETWORK, and whenever that answer changes */
     EVENT_LISTENERS,     /* other programs of this host listen on other ports than before */
     EVENT_MENDED,        /* answer to EFFECT_MEND */
+    EVENT_ACME,          /* answer to EFFECT_ACME */
     EVENT_FLUSH,         /* there are no more frames, though the last said so */
     EVENT_STOP, /* the daemon was told to end: SIGTERM (leave false) or SIGINT (leave true) */
 };
@@ -112,8 +113,10 @@ struct event_start {
     bool insecure;                         /* no keys: the envelope's sender is believed */
     struct key32 sign_public;              /* own Ed25519 pair */
     uint8_t sign_secret[64];
-    struct bytes token;          /* struct token, encoded; len 0 when none was given */
-    struct bytes version;        /* of the program, for people */
+    struct bytes token;                /* struct token, encoded; len 0 when none was given */
+    struct bytes version;              /* of the program, for people */
+    const struct bytes *architectures; /* whose programs this host executes; its own first */
+    uint32_t architectures_n;
     struct bytes audit_last;     /* the last line in the files of the audit log; empty: none */
     const struct bytes *records; /* every stored record, as it was stored */
     size_t records_n;
@@ -293,6 +296,7 @@ struct event {
         struct event_data_moved data_moved;
         struct network_status network;
         struct port_listeners listeners;
+        struct acme_result acme;
         struct bytes mesh; /* struct mesh_status, encoded */
         struct {           /* EVENT_STOP */
             bool leave;

@@ -60,14 +60,28 @@ struct wire_rule {
     /* The permission that is needed to set the field, in addition to `run` on the service. */
     enum wire_needs {
         WIRE_NEEDS_NONE,
-        WIRE_NEEDS_HOST,      /* `run` on node:* */
-        WIRE_NEEDS_SECRET,    /* `read` on the secret that it names */
-        WIRE_NEEDS_PUBLISH,   /* `write` on the topics that it matches */
-        WIRE_NEEDS_SUBSCRIBE, /* `read` on the topics that it matches */
-        WIRE_NEEDS_STREAM,    /* `read` on the stream that it names */
-        WIRE_NEEDS_FUNCTION,  /* `write` on the topic that it names */
-        WIRE_NEEDS_VOLUME,    /* `run` on the owner of the volume that it names */
-        WIRE_NEEDS_CONDITIONAL,
+        WIRE_NEEDS_HOST,            /* `run` on node:* */
+        WIRE_NEEDS_HOST_USER,       /* the same, unless it is a user of a container, or `auto` */
+        WIRE_NEEDS_HOST_IMAGE,      /* the same for an image layout on the host */
+        WIRE_NEEDS_HOST_CAPABILITY, /* the same for a capability that reaches the host */
+        WIRE_NEEDS_HOST_SCORE,      /* the same for a negative number */
+        WIRE_NEEDS_HOST_LIMIT,      /* the same for a ulimit that raises the scheduling priority */
+        WIRE_NEEDS_HOST_URL,        /* the same, unless it is HTTP to another machine */
+        WIRE_NEEDS_HOST_ADDRESS,    /* the same, unless it is the address of another machine */
+        WIRE_NEEDS_SECRET,          /* `read` on the secret that it names */
+        WIRE_NEEDS_PUBLISH,         /* `write` on the topics that it matches */
+        WIRE_NEEDS_SUBSCRIBE,       /* `read` on the topics that it matches */
+        WIRE_NEEDS_STREAM,          /* `read` on the stream that it names */
+        WIRE_NEEDS_FUNCTION,        /* `write` on the topic that it names */
+        WIRE_NEEDS_VOLUME,          /* `run` on the owner of the volume that it names */
+        WIRE_NEEDS_NETWORK,         /* `run` on the owners of the networks that it joins */
+        WIRE_NEEDS_STACK,           /* `run` on the stack that it names */
+        WIRE_NEEDS_SEE,             /* `see` on the service that it names */
+        WIRE_NEEDS_SERVICE,         /* `run` on the service that it names */
+        WIRE_NEEDS_SHARE,           /* the same if there is such a service */
+        WIRE_NEEDS_ALL_SERVICES,    /* `run` on service:* */
+        WIRE_NEEDS_INGRESS,         /* `run` on the service that has the name */
+        WIRE_NEEDS_PORT,            /* `run` on the services that have the port */
     } needs;
     /* What its text refers to. Of a pair, this is about the value. */
     enum wire_names {

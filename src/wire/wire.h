@@ -8,6 +8,8 @@
 #include "wire/gen/flag.h"
 #include "wire/gen/heal.h"
 #include "wire/gen/history.h"
+#include "wire/gen/https.h"
+#include "wire/gen/ingress.h"
 #include "wire/gen/key.h"
 #include "wire/gen/kinds.h"
 #include "wire/gen/member.h"

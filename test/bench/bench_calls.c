@@ -9,6 +9,7 @@
  */
 #include "bus/nats/nats.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/connect.h"
 #include "os/file.h"
 
 #include <stdio.h>
@@ -23,6 +24,12 @@ kith_time ask_now(void)
 
     clock_gettime(CLOCK_MONOTONIC, &now);
     return (kith_time)now.tv_sec * KITH_SEC + now.tv_nsec / 1000;
+}
+
+bool connect_through_ssh(int *ret_fd, const char *host, const char *port)
+{
+    (void)ret_fd, (void)host, (void)port;
+    return false;
 }
 
 static struct bytes part(struct buf *text, const char *name)

@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from bridged import Side, free_path  # noqa: E402
-from bus_under_force import GAP_S, begin, connect, instances, kith, nothing_is_lost, whole_again, written  # noqa: E402
+from bus_under_force import GAP_S, begin, connect, instances, kith, monitor_of, nothing_is_lost, whole_again, written  # noqa: E402
 from cluster import expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from hosts import Namespaces  # noqa: E402
@@ -36,9 +36,9 @@ functions: {once.echo: {}}
 PASS = "rule: pass\nfrom: ask\nto: passed\n"
 
 
-def routes(server):
+def routes(monitor):
     """To how many others it has any: version 2.10 has several to each."""
-    with urllib.request.urlopen("http://%s:%d/routez" % (server["addr"], server["ports"]["http"]), timeout=5) as answer:
+    with urllib.request.urlopen(monitor + "/routez", timeout=5) as answer:
         return len({route["remote_id"] for route in json.load(answer)["routes"]})
 
 
@@ -75,7 +75,7 @@ def a_device_subscribes(cluster, peer):
 
 def all_goes_on(cluster, others):
     peer = next(p for p in cluster.peers if p.addr == others[0]["addr"])
-    looks = {"no route to it": lambda: [routes(server) for server in others] == [1, 1],
+    looks = {"no route to it": lambda: [routes(monitor_of(cluster, server)) for server in others] == [1, 1],
              "rules": lambda: passes(cluster, peer, "ask"),
              "delays": lambda: passes(cluster, peer, "later.ask"),
              "all calls": lambda: calls_are_answered(cluster, peer),
@@ -94,7 +94,7 @@ def all_goes_on(cluster, others):
 def is_whole(cluster):
     cluster.wait_alive(60)
     whole_again(cluster)
-    wait("all routes", lambda: [routes(server) for server in instances(cluster, "kith-nats")] == [2, 2, 2], 60, 0.3)
+    wait("all routes", lambda: [routes(monitor_of(cluster, server)) for server in instances(cluster, "kith-nats")] == [2, 2, 2], 60, 0.3)
 
 
 def each_in_turn(cluster, what, silence, heal):

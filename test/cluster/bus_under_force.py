@@ -20,7 +20,7 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
-from nats import Nats, Refused, is_acknowledgement, server_program, with_program  # noqa: E402
+from nats import Nats, Refused, is_acknowledgement, monitor_url, server_program, with_program  # noqa: E402
 
 NET = "127.2.72"
 KILLS = int(os.environ.get("KITH_KILLS", "30"))
@@ -427,10 +427,14 @@ class Witness(Client):
                 nats.publish(message.reply, b"{}")
 
 
+def monitor_of(cluster, server):
+    return monitor_url(next(peer for peer in cluster.peers if peer.name == server["node_name"]), server)
+
+
 def copies_of(cluster, stream):
     """How many messages each server has of it."""
     def count(server):
-        with urllib.request.urlopen("http://%s:%d/jsz?streams=1" % (server["addr"], server["ports"]["http"]), timeout=5) as answer:
+        with urllib.request.urlopen(monitor_of(cluster, server) + "/jsz?streams=1", timeout=5) as answer:
             accounts = json.load(answer)["account_details"]
         return next(s["state"]["messages"] for a in accounts for s in a.get("stream_detail", []) if s["name"] == stream)
 

@@ -165,7 +165,8 @@ def keys_are_written_and_removed(cluster, b):
     b.click("button", "Change")
     expect("what is changed", b.find("field", "Value").get_property("value"), "yes")
     b.find("field", "Value").send_keys(", today")
-    b.driver.execute_async_script("const done = arguments[0]; fetch('/v1/kv/shop/%3Cb%3Eopen', {method: 'PUT', body: 'no'}).then(done)")
+    b.driver.execute_async_script("""const headers = {'X-Kith-Session-Key': localStorage.getItem('kith.session-key')};
+        fetch('/v1/kv/shop/%3Cb%3Eopen', {method: 'PUT', body: 'no', headers}).then(arguments[0])""")
     b.click("button", "Apply")
     b.sees("It was changed meanwhile")
     b.click("button", "Cancel")
@@ -208,7 +209,8 @@ def services_show_what_applications_say(cluster, b):
 
     def tell():
         b.driver.execute_async_script("""const [body, done] = [JSON.stringify(arguments[0]), arguments[1]];
-            fetch('/api/v1/figures', {method: 'POST', body}).then(done);""", told)
+            const headers = {'X-Kith-Session-Key': localStorage.getItem('kith.session-key')};
+            fetch('/api/v1/figures', {method: 'POST', body, headers}).then(done);""", told)
         b.open(ui(peer, "services"))  # which looks at figures once a minute
         b.sees("Changed")
         return "/s, 10 % fail, 95 % in 21 ms" in b.text()

@@ -94,13 +94,20 @@ def holders(cluster, blob):
 
 
 def start_on_two_hosts(cluster, service, files):
-    """One instance, and the second copy of its image. Returns the top layer's blob, and the host without it."""
+    """One instance, and the second copy of its image. Returns the top layer's blob, and the host without it.
+
+    No other host could take the instance over, so none fetches the image as a standby."""
     blob = push(cluster, service + ":1", files)
-    apply(cluster, service, service + ":1")
+    apply(cluster, service, service + ":1", "place: {require: {name: h1}}\n")
     wait_versions(cluster, service, [files["version"]])
     wait("a second copy", lambda: len(holders(cluster, blob)) == 2, 120)
     switch(cluster, False)
     return blob, next(p for p in cluster.peers if p not in holders(cluster, blob))
+
+
+def spread(cluster, service):
+    done = apply(cluster, service, service + ":1", "count: 3\n")
+    expect("the apply: " + done.stderr, done.returncode, 0)
 
 
 def remove(cluster, service):
@@ -114,8 +121,12 @@ def revive(cluster, peer):
 
 def failover_without_the_registry(cluster):
     """The registry sends an image once; its only instance fails over while the registry is off."""
-    start_on_two_hosts(cluster, "single", {"version": "1"})
-    expect("downloads: two layers and the configuration", cluster.registry.asked("/v2/single/blobs/"), 3)
+    blob = push(cluster, "single:1", {"version": "1"})
+    apply(cluster, "single", "single:1")
+    wait("the standby copies", lambda: len(holders(cluster, blob)) == 3 and running(cluster, "single"), 120)
+    switch(cluster, False)
+    downloads = [cluster.registry.asked("/v2/single/blobs/sha256:" + name) for name in (blob_name(BASE), blob)]
+    expect("downloads of each layer", downloads, [1, 1])
     victim = next(p for p in cluster.peers if p.name == running(cluster, "single")[0]["node_name"])
     victim.kill_host()
     wait("another host to run it", lambda: any(i["node_name"] != victim.name for i in running(cluster, "single")), 180)
@@ -132,7 +143,7 @@ def only_missing_blobs_are_sent(cluster):
     for peer in holders(cluster, blob):
         top, = glob.glob(os.path.join(peer.data, "images", "sha256-*", "layout/blobs/sha256", blob))
         os.unlink(os.path.join(os.path.dirname(top), blob_name(BASE)))
-    cluster.peers[0].kith("scale", "thin", "3")
+    spread(cluster, "thin")
     wait_versions(cluster, "thin", ["thin"] * 3)
     expect("the third host has it", third in holders(cluster, blob), True)
     remove(cluster, "thin")
@@ -141,7 +152,7 @@ def only_missing_blobs_are_sent(cluster):
 def a_holder_dies_while_it_sends(cluster):
     """The other holder sends the image."""
     blob, third = start_on_two_hosts(cluster, "large", {"version": "large", "noise": random.Random(1).randbytes(24 << 20)})
-    cluster.peers[0].kith("scale", "large", "3")
+    spread(cluster, "large")
     sender = wait_reason(cluster, "large", r"copies image .* from (h\d): \d+ MiB so far").group(1)
     victim = next(p for p in cluster.peers if p.name == sender)
     victim.kill_host()
@@ -163,13 +174,13 @@ def corrupt_blobs_are_not_used(cluster):
     blob, third = start_on_two_hosts(cluster, "once", {"version": "once"})
     ids = {m["name"]: m["id"] for m in cluster.peers[0].ask("members")}
     corrupt(min(holders(cluster, blob), key=lambda p: (ids[p.name] < ids[third.name], ids[p.name])), blob)  # it is asked first
-    cluster.peers[0].kith("scale", "once", "3")
+    spread(cluster, "once")
     wait_versions(cluster, "once", ["once"] * 3)
     remove(cluster, "once")
     blob, third = start_on_two_hosts(cluster, "twice", {"version": "twice"})
     for peer in holders(cluster, blob):
         corrupt(peer, blob)
-    cluster.peers[0].kith("scale", "twice", "3")
+    spread(cluster, "twice")
     wait_reason(cluster, "twice", r"from h\d: its blob sha256:%s is corrupt" % blob[:12])
     expect("files of that name", glob.glob(os.path.join(third.data, "images", "**", blob), recursive=True), [])
     switch(cluster, True)

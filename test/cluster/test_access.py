@@ -100,7 +100,8 @@ def token_of(cluster, name, *roles):
 
 
 def cookie_of(peer, token):
-    return {"Cookie": ask(peer, "POST", "/ui/session", body=token)[1]["Set-Cookie"].split(";")[0]}
+    _, headers, text = ask(peer, "POST", "/ui/session", body=token)
+    return {"Cookie": headers["Set-Cookie"].split(";")[0], "X-Kith-Session-Key": json.loads(text)["key"]}
 
 
 def cells():

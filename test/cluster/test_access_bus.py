@@ -70,8 +70,8 @@ def start(cluster, *words):
                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
-def ada(cluster, *words):
-    process = start(cluster, *words, "--timeout", "60s")
+def ada(cluster, *words, seconds=60):
+    process = start(cluster, *words, "--timeout", "%ds" % seconds)
     said = process.communicate(timeout=90)[0]
     return process.returncode, said.strip()
 
@@ -154,7 +154,8 @@ def a_call_outlasts_a_change_of_rights(cluster):
     call = wait("a call that is worked on", begin, 60)
     try:
         with mock.patch.object(cluster, "token", peer.kith("token", "create", "bo", "--role", "shop").strip()):
-            expect("a call by the new token", "nobody answers it" in ada(cluster, "call", "tools-x.add")[1], True)
+            # This shows that the server has read its accounts. It can lose a request that arrives while it does.
+            wait("a call by the new token", lambda: "nobody answers it" in ada(cluster, "call", "tools-x.add", seconds=5)[1], 45)
         write(cluster, "signs/go", "")
         expect("the answer", call.communicate(timeout=90)[0], "7\n")
     finally:

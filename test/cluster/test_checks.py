@@ -110,6 +110,12 @@ def outputs(peer):
     return {i: c["Output"] for i, c in get(peer, "/v1/agent/checks")[0].items()}
 
 
+def logged(peer, check):
+    """What servers responded to a check is in the log of the host that runs it."""
+    with open(peer.log, encoding="utf-8", errors="replace") as log:
+        return "".join(line for line in log if "check %s: " % check in line)
+
+
 # ---- stories ----
 
 def each_kind_is_run(cluster):
@@ -130,7 +136,8 @@ def each_kind_is_run(cluster):
     checks = [{"CheckID": i, "Interval": "1s", **check} for i, (_, check) in wanted.items()]
     expect("registered", register(here, "kinds", *checks), (200, ""))
     wait("each is as it should be, there", lambda: found(there, "kinds") == {i: s for i, (s, _) in wanted.items()}, 15)
-    wait("what was answered is shown", lambda: "secret" in outputs(here)["header"], 10)
+    wait("what was answered is shown", lambda: "secret" in logged(here, "header"), 10)
+    expect("its Output", outputs(here)["header"], "HTTP GET %s/200: 200" % URL)
     expect("types", {c["Type"] for c in get(there, "/v1/health/checks/kinds")[0]}, {"http", "tcp", "grpc"})
     expect("not reported", put(here, "/v1/agent/check/pass/bad")[0], 400)
     put(here, "/v1/agent/service/deregister/kinds")
@@ -151,7 +158,7 @@ def a_check_by_tls_asks_for_the_name_that_is_given(cluster):
     check = {"HTTP": "https://%s:%d/host" % (ADDR, HTTPS), "Interval": "1s", "TLSServerName": "inner.test"}
     expect("registered", register(peer, "tls", {"CheckID": "any", "TLSSkipVerify": True, **check}, {"CheckID": "sure", **check}), (200, ""))
     wait("its states", lambda: found(peer, "tls") == {"any": "passing", "sure": "critical"}, 15)
-    wait("they are told", lambda: "Host: %s:%d" % (ADDR, HTTPS) in outputs(peer)["any"] and "certificate" in outputs(peer)["sure"], 10)
+    wait("they are told", lambda: "Host: %s:%d" % (ADDR, HTTPS) in logged(peer, "any") and "certificate" in outputs(peer)["sure"], 10)
     expect("the name", set(names), {"inner.test"})
     expect("no name", register(peer, "tls", {**check, "TLSServerName": "a/b"})[0], 400)
     put(peer, "/v1/agent/service/deregister/tls")

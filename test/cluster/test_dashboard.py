@@ -525,6 +525,17 @@ def what_services_say_is_odd(cluster, b):
     well(b)
 
 
+def cached_services(b):
+    """The names that the dashboard would show while the host is unreachable."""
+    return b.driver.execute_async_script("""
+        const done = arguments[0];
+        caches.open("kith-state").then(async (cache) => {
+            const keys = (await cache.keys()).filter((key) => key.url.includes("/api/v1/services"));
+            const lists = await Promise.all(keys.map(async (key) => (await cache.match(key)).json()));
+            done(lists.flat().map((service) => service.name));
+        });""")
+
+
 def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
     """One service with its buttons, one without, the others not at all; revoked, he is signed out."""
     peer = cluster.peers[0]
@@ -532,10 +543,14 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
     with open(path, "w", encoding="utf-8") as file:
         file.write("role: front\nrules: [{may: run, on: 'service:web'}, {may: see, on: 'service:api'}]\nlimits: {requests: 10}\n")
     peer.kith("role", "apply", path)
+    cluster.wait_healthy(60)  # or the note of `api` may say that it waits for `store`
     b.look(1440)
+    b.open(ui(peer, "services"))
+    eventually("the cache has the administrator's services", lambda: "store" in cached_services(b))
     b.open("about:blank")
     b.open(ui(peer, "#token=" + peer.kith("token", "create", "ada", "--role", "front").strip()))
-    b.sees("Sign out")
+    b.sees("ada")
+    expect("the cache has the administrator's services", "store" in cached_services(b), False)
     for page, word, changes in (("services", "web", None), ("services/web", "Instances", True), ("services/api", "Instances", False)):
         b.open(ui(peer, page))
         b.sees(word)
@@ -543,7 +558,9 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
         if "KITH_SHOTS" in os.environ:
             b.shot(os.path.join(os.environ["KITH_SHOTS"], "holder-%s.png" % page.replace("/", "-")))
         if changes is None:
-            expect("what he may not see", "store" in b.text(), False)
+            expect("what he may not see", [line for line in b.text().splitlines() if "store" in line], [])
+            expect("preloaded state, which comes without the session's key", b.run("""return performance.getEntriesByType("resource")
+                .filter((e) => e.name.includes("/api/") && e.initiatorType === "link").map((e) => e.name)"""), [])
         else:
             eventually("its buttons", lambda changes=changes: (("button", "Restart") in b.tree()) == changes)
     b.open(ui(peer, "hosts"))

@@ -1,295 +1,257 @@
 #!/usr/bin/python3
-"""HTTP and streams of a real daemon by TLS, its access log, and the age of its answers."""
-import json
+"""Automatic HTTPS on two hosts, with pebble as the CA: the first certificate, wildcards, own certificates, and bad input."""
+import glob
 import os
-import re
-import signal
-import socket
+import pathlib
 import ssl
 import subprocess
 import sys
-import urllib.request
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
-from web import curl, get, has_ipv6, metric, put, url  # noqa: E402
-from websocket import CLOSE, PING, PONG, TEXT, WebSocket  # noqa: E402
+from api_client import kith_as  # noqa: E402
+from cluster import expect, finish, on, story, wait  # noqa: E402
+from networked import inside  # noqa: E402
+from pebble import PROVIDER_PORT, HttpsLab  # noqa: E402
 
-NET = "127.8.14"
-TLS_PORT = 5496
-OLD_MS = 2000
-WEBSOCKETS = 10000 // 16  # at most
-LINE = re.compile(r'^(\S+) - (\S+) \[[^]]+\] "(\S+) (\S+) HTTP/1\.1" (\d+) (\d+) \d+\.\d{6}$')
+CHALLENGE = "/.well-known/acme-challenge/" + "t" * 32
 
 
-def certificate(cluster, name):
-    """Makes a key and a certificate that signs itself, in place of those that were there."""
-    done = subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj",
-         "/CN=" + name, "-addext", "subjectAltName=DNS:%s.example.com,IP:%s,IP:::1" % (name, cluster.peers[0].addr), "-keyout", path(cluster, "key"), "-out",
-         path(cluster, "pem")], capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        raise Failed("openssl: %s" % done.stderr)
+def point(lab, *names):
+    for name in names:
+        lab.ca.resolve(name, *[p.addr for p in lab.peers])
 
 
-def path(cluster, name):
-    return os.path.join(cluster.folder, "http." + name)
+def await_answer(lab, wanted, name, **options):
+    def look():
+        expect("the answers", [lab.get(p, name, **options) for p in lab.peers], [wanted] * len(lab.peers))
+        return True
+
+    wait("%s answers %s" % (name, wanted), look, 60)
 
 
-def secure(cluster, where):
-    return "https://%s:%d%s" % (cluster.peers[0].addr, TLS_PORT, where)
+def refusal(lab, *words):
+    done = lab.peers[0].kith(*words, check=False)
+    expect("kith %s fails" % " ".join(words), done.returncode != 0, True)
+    return done.stderr
 
 
-def served(cluster):
-    """Whom the daemon's certificate names."""
-    done = subprocess.run(["openssl", "s_client", "-connect", "%s:%d" % (cluster.peers[0].addr, TLS_PORT)], stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True, timeout=20, check=False)
-    found = re.search(r"subject=CN = (\S+)", done.stdout)
-    return found and found.group(1)
+def set_secret(lab, name, text):
+    path = pathlib.Path(lab.folder, "secret")
+    path.write_text(text)
+    lab.peers[0].kith("secret", "set", name, str(path))
+    path.unlink()
 
 
-def by_name(cluster, name):
-    """The status of a request to a host of this name."""
-    return curl("-k", "-H", "Host: " + name, secure(cluster, "/api/v1/members"))[0]
+def nothing_is_ordered_without_the_terms(lab):
+    """Before the terms are accepted a site has HTTP only, and `kith why` says what to run."""
+    point(lab, "shop.example")
+    lab.site("shop", "shop.example")
+    await_answer(lab, (200, "shop"), "shop.example")
+    expect("the hint", "kith certs enable" in lab.peers[0].kith("why", "shop"), True)
+    expect("the refusal", "--accept-terms" in refusal(lab, *[w for w in lab.ca.enable_words() if w != "--accept-terms"]), True)
+    expect("a bad address", "e-mail" in refusal(lab, "certs", "enable", "../x", "--accept-terms", "--ca", lab.ca.url), True)
+    expect("port 443", ["Refused" in lab.ca.handshake(p.addr, "shop.example") for p in lab.peers], [True, True])
+    expect("the state and the orders", (lab.certificates()["shop.example"]["state"], lab.ca.orders), ("off", []))
 
 
-def lines(cluster, name="log"):
-    """The access log's, taken apart."""
-    with open(path(cluster, name), encoding="utf-8") as f:
-        found = [LINE.match(line) for line in f.read().splitlines()]
-    if not all(found):
-        raise Failed("a line of the access log is none")
-    return [match.groups() for match in found]
+def a_name_is_enough(lab):
+    """A missing lego is reported. Once it is installed, one order gives every host the certificate and the redirect."""
+    lab.peers[0].kith(*lab.ca.enable_words())
+    lab.await_state("shop.example", "failing", "apt install lego")
+    lab.install_lego()
+    expect("the issuer", "Pebble" in lab.await_state("shop.example", "valid")["issuer"], True)
+    await_answer(lab, (200, "shop"), "shop.example", secure=True)
+    await_answer(lab, (308, "https://shop.example/a?b=c"), "shop.example", path="/a?b=c")
+    expect("the orders", lab.ca.orders, ["shop.example"])
+    wait("the metric", lambda: lab.peers[1].ask("info")["counters"].get("https.certificates") == 1, 60)
 
 
-def tls_shows_the_given_certificate(cluster):
-    """curl --cacert is answered by TLS 1.3 and 1.2, whoever does not trust the certificate is not, and older versions are refused."""
-    peer, words = cluster.peers[0], ["--cacert", path(cluster, "pem")]
-    for version in ("--tlsv1.3", "--tls-max=1.2"):
-        status, headers, body = curl(*words, *version.split("="), secure(cluster, "/api/v1/members"))
-        expect("members by TLS", (status, '"name":"h1"' in body), (200, True))
-        if not 0 < int(headers["x-kith-age-ms"]) <= OLD_MS:
-            raise Failed("the answer is %s ms old" % headers["x-kith-age-ms"])
-    expect("plain, beside it", curl(url(peer, "/api/v1/members"))[0], 200)
-    for why, bad in (("does not trust it", []), ("speaks TLS 1.1", [*words, "--tls-max", "1.1"])):
-        done = subprocess.run(["curl", "-s", "-m", "20", *bad, secure(cluster, "/v1/status/leader")], capture_output=True, check=False)
-        if done.returncode == 0:
-            raise Failed("who %s is answered" % why)
-    if has_ipv6():
-        expect("by IPv6", curl(*words, "https://[::1]:%d/v1/agent/self" % (TLS_PORT + 10000))[0], 200)
+def several_names_and_the_redirect(lab):
+    """Each name gets a certificate. Addresses and names without a dot stay on HTTP. The redirect can be turned off."""
+    point(lab, "a.example", "www.a.example")
+    lab.site("several", {"host": ["a.example", "WWW.a.example.", "intranet", "192.0.2.1"], "redirect": False})
+    for name in ("a.example", "www.a.example"):
+        await_answer(lab, (200, "several"), name, secure=True)
+        await_answer(lab, (200, "several"), name)
+    lab.await_state("intranet", "off", "without a dot")
+    lab.await_state("192.0.2.1", "off", "IP address")
+    forwarded = {"X-Forwarded-Proto": "https"}
+    await_answer(lab, (308, "https://shop.example/"), "shop.example", headers=forwarded)
+    lab.peers[0].kith("ingress", "set", "--trusted-proxies", lab.ca.address)
+    await_answer(lab, (200, "shop"), "shop.example", headers=forwarded)
+    await_answer(lab, (308, "https://shop.example/"), "shop.example", headers={"X-Forwarded-Proto": "http"})
 
 
-def changes_and_waiting_work_by_tls(cluster):
-    """A registration needs the token by TLS too; a request that waits is woken."""
-    peer, words = cluster.peers[0], ["--cacert", path(cluster, "pem")]
-    body = ["-X", "PUT", "-d", '{"Name":"db","Port":1}', secure(cluster, "/v1/agent/service/register")]
-    expect("no token", curl(*words, *body)[0], 403)
-    with open(os.path.join(peer.data, "http.token"), encoding="utf-8") as f:
-        token = f.read().strip()
-    _, headers, _ = curl(*words, secure(cluster, "/v1/health/service/db"))
-    question = "/v1/health/service/db?index=%s&wait=30s" % headers["x-consul-index"]
-    with subprocess.Popen(["curl", "-s", *words, secure(cluster, question)], stdout=subprocess.PIPE, text=True) as asking:
-        expect("with the token", curl(*words, "-H", "X-Consul-Token: " + token, *body)[0], 200)
-        answer = asking.communicate(timeout=20)[0]
-    if '"Service":"db"' not in answer:
-        raise Failed("who waited was answered with %r" % answer)
+def a_name_that_points_elsewhere(lab):
+    """Nothing is ordered until every address leads to the cluster."""
+    lab.ca.resolve("late.example", lab.peers[0].addr, lab.ca.address)
+    lab.site("late", "late.example")
+    lab.await_state("late.example", "pending", "its address %s does not answer" % lab.ca.address)
+    await_answer(lab, (200, "late"), "late.example")
+    expect("an order", "late.example" in lab.ca.orders, False)
+    point(lab, "late.example")
+    await_answer(lab, (200, "late"), "late.example", secure=True)
 
 
-def trust(cluster):
-    return ssl.create_default_context(cafile=path(cluster, "pem"))
+def a_ca_that_is_down_or_limits_the_rate(lab):
+    """Both are reported with the next attempt. The time that the CA names is kept, and the site goes on serving."""
+    point(lab, "busy.example")
+    lab.ca.intercept = lambda path: (503, {"type": "urn:ietf:params:acme:error:serverInternal", "detail": "maintenance", "status": 503})
+    lab.site("busy", "busy.example")
+    lab.await_state("busy.example", "failing", "No order was placed")
+    asked, until = [], time.time() + 7200
+    limit = {"type": "urn:ietf:params:acme:error:rateLimited", "status": 429,
+             "detail": time.strftime("too many certificates, retry after %Y-%m-%d %H:%M:%S UTC: see the limits", time.gmtime(until))}
+    lab.ca.intercept = lambda path: (asked.append(path) or (429, limit)) if path == "/order-plz" else None
+    lab.peers[0].kith("certs", "retry")
+    found = lab.await_state("busy.example", "failing", "too many certificates")
+    expect("the next attempt", found["next_attempt"][:16], time.strftime("%Y-%m-%dT%H:%M", time.gmtime(until + 60)))
+    expect("a retry", "limited the rate" in refusal(lab, "certs", "retry", "busy.example"), True)
+    await_answer(lab, (200, "busy"), "busy.example")
+    lab.ca.intercept = lambda path: None
+    lab.peers[0].kith("certs", "retry", "busy.example", "--force")
+    await_answer(lab, (200, "busy"), "busy.example", secure=True)
+    expect("refused orders", len(asked), 1)
 
 
-class Events:
-    """Server-sent events by TLS."""
-
-    def __init__(self, cluster, where):
-        self.answer = urllib.request.urlopen(secure(cluster, where), timeout=20, context=trust(cluster))
-
-    def next(self):
-        """Name and data; None: the stream has ended."""
-        event = {}
-        while not event or line != "\n":
-            line = self.answer.readline().decode()
-            if not line:
-                return None
-            name, _, value = line.rstrip("\n").partition(": ")
-            if value:
-                event[name] = value
-        return event["event"], json.loads(event["data"])
-
-    def close(self):
-        self.answer.close()
+def a_wildcard(lab):
+    """It covers one label and needs the DNS challenge. Wrong credentials are reported."""
+    lab.site("any", "*.a.example")
+    lab.await_state("*.a.example", "off", "kith certs dns")
+    set_secret(lab, "dns", "wrong-password\n")
+    lab.peers[0].kith("certs", "dns", "httpreq", "--secret", "HTTPREQ_PASSWORD=dns", "--env", "HTTPREQ_USERNAME=user", "--no-dns-check",
+                      "--env", "HTTPREQ_ENDPOINT=http://%s:%d" % (lab.ca.address, PROVIDER_PORT), "--env", "HTTPREQ_POLLING_INTERVAL=1")
+    expect("the provider's error", "unknown login" in lab.await_state("*.a.example", "failing", "credentials")["message"], True)
+    expect("removing the secret", "DNS challenge" in refusal(lab, "secret", "rm", "dns"), True)
+    set_secret(lab, "dns", "right-password\n")
+    lab.peers[0].kith("certs", "retry")
+    await_answer(lab, (200, "any"), "x.a.example", secure=True)
+    await_answer(lab, (308, "https://x.a.example/"), "x.a.example")
+    await_answer(lab, (200, "several"), "www.a.example", secure=True)
+    expect("two labels", lab.get(lab.peers[0], "x.y.a.example")[0], 404)
 
 
-class Messages(WebSocket):
-    """The same by WebSocket."""
+def a_team_needs_approval_for_the_dns_challenge(lab):
+    """A limited token cannot use the cluster's DNS credentials until an administrator has applied the service."""
+    peer = lab.peers[0]
+    role = kith_as(peer, None, "role", "apply", "-", text='role: team\nrules: [{may: run, on: "service:team"}]\n')
+    expect("the role: " + role.stdout, role.returncode, 0)
+    token = peer.kith("token", "create", "team", "--role", "team").split()[0]
 
-    def __init__(self, cluster, where, behind=b""):
-        plain = socket.create_connection((cluster.peers[0].addr, TLS_PORT), 20)
-        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # or its request waits for the handshake's acknowledgement, 40 ms
-        super().__init__(trust(cluster).wrap_socket(plain, server_hostname=cluster.peers[0].addr), where, behind=behind)
+    def apply(*names):
+        with inside(lab.ca.place):
+            done = kith_as(peer, token, "apply", lab.site_file("team", list(names)))
+        expect("the team's apply: " + done.stdout, done.returncode, 0)
 
-    def next(self):
-        opcode, payload = self.frame()
-        if opcode == CLOSE:
-            return int.from_bytes(payload[:2], "big"), payload[2:].decode()
-        message = json.loads(payload)
-        return message["event"], message["data"]
-
-
-def until(stream, good):
-    """The next event that is good."""
-    while True:
-        event = stream.next()
-        if not event or event[0] == "end":
-            raise Failed("the stream has ended: %s" % (event,))
-        if good(*event):
-            return event
+    apply("*.team.example")
+    lab.await_state("*.team.example", "off", "an administrator has to apply")
+    expect("an order", "*.team.example" in lab.ca.orders, False)
+    lab.site("team", "*.team.example")
+    await_answer(lab, (200, "team"), "x.team.example", secure=True)
+    apply("*.team.example", "*.more.example")
+    lab.await_state("*.more.example", "off", "an administrator has to apply")
+    expect("the approved name", lab.await_state("*.team.example", "valid")["source"], "dns")
 
 
-def registered(cluster, service, count):
-    """So many endpoints of a service, of 300 B each, at once."""
-    with open(os.path.join(cluster.peers[0].data, "http.token"), encoding="utf-8") as f:
-        token = f.read().strip()
-    body = [{"service": service, "name": "%s-%d" % (service, n), "ports": {"a": n + 1}, "tags": ["t" * 100]} for n in range(count)]
-    request = urllib.request.Request(url(cluster.peers[0], "/api/v1/registrations"), json.dumps(body).encode(),
-                                     {"Authorization": "Bearer " + token})
-    with urllib.request.urlopen(request, timeout=20) as answer:
-        expect("registered", answer.status, 200)
+def self_signed(lab, *names, key="ec -pkeyopt ec_paramgen_curve:prime256v1"):
+    subprocess.run("openssl req -x509 -newkey %s -nodes -subj /CN=own -keyout own.key -out own.crt -addext subjectAltName=%s"
+                   % (key, ",".join("DNS:" + n for n in names)), shell=True, cwd=lab.folder, capture_output=True, check=True)
+    return pathlib.Path(lab.folder, "own.crt").read_text(), pathlib.Path(lab.folder, "own.key").read_text()
 
 
-def descriptors(cluster):
-    return len(os.listdir("/proc/%d/fd" % cluster.peers[0].pid))
+def dated(lab, first_day, last_day):
+    """A chain and key for own.example that are valid between these days from now."""
+    days = [time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + day * 86400)) for day in (first_day, last_day)]
+    pathlib.Path(lab.folder, "ca.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nserial=serial\n"
+                                                  "rand_serial=yes\ndefault_md=sha256\npolicy=any\ncopy_extensions=copy\n"
+                                                  "[any]\ncommonName=supplied\n")
+    script = (": >index && openssl req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=own -keyout own.key -out own.csr"
+              " -addext subjectAltName=DNS:own.example && openssl ca -config ca.cnf -batch -selfsign -keyfile own.key -in own.csr"
+              " -startdate %s -enddate %s && cat own.key" % tuple(days))
+    return subprocess.run(script, shell=True, cwd=lab.folder, capture_output=True, text=True, check=True).stdout
 
 
-def streams_come_by_tls(cluster, kind, service):
-    """What is there, a change, one of 300 KB; and those that vanish give their descriptors back."""
-    stream = kind(cluster, "/api/v1/changes?service=" + service)
-    expect("all there is", [stream.next()[0] for _ in range(3)], ["begin", "service", "whole"])
-    registered(cluster, service, 1)
-    until(stream, lambda name, data: name == "service" and len(data["endpoints"]) == 1)
-    registered(cluster, service, 1000)
-    until(stream, lambda name, data: name == "service" and len(data["endpoints"]) == 1000)
-    again = kind(cluster, "/api/v1/changes?service=" + service)
-    expect("large from the begin", [len(again.next()[1].get("endpoints", [])) for _ in range(3)], [0, 1000, 0])
-    again.close()
-    stream.close()
-    wait("they have gone", lambda: metric(cluster.peers[0], "kith_http_waiting") == 0, 10)
-    files = descriptors(cluster)
-    crowd = [kind(cluster, "/api/v1/changes?after=now&service=" + service) for _ in range(30)]
-    wait("they wait", lambda: metric(cluster.peers[0], "kith_http_waiting") == 30, 10)
-    for one in crowd:
-        one.close()
-    wait("descriptors are back", lambda: descriptors(cluster) <= files, 10)
-    expect("waiting", metric(cluster.peers[0], "kith_http_waiting"), 0)
+def a_certificate_of_your_own(lab):
+    """It is served only for the service's names. A bad secret is reported, and the former certificate stays."""
+    chain, key = self_signed(lab, "own.example", "shop.example")
+    trust = ssl.create_default_context(cadata=chain)
+    set_secret(lab, "own-tls", ("\ufeffshow info\n\n" + key + "\n" + chain).replace("\n", "\r\n"))
+    lab.site("own", {"host": "own.example", "certificate": "own-tls"})
+    wait("the handshakes", lambda: all(lab.ca.handshake(p.addr, "own.example", trust)[0] != "!" for p in lab.peers), 60)
+    for text, message in ((chain + self_signed(lab, "own.example")[1], "does not belong"), (chain, "no private key"),
+                          ("text", "no certificate"),
+                          (dated(lab, -9, -1), "expired at"), (dated(lab, 1, 9), "not valid before"),
+                          ("".join(self_signed(lab, "other.example")), "not for own.example"),
+                          ("".join(self_signed(lab, "own.example", key="rsa:1024")), "too weak")):
+        set_secret(lab, "own-tls", text)
+        lab.await_state("own.example", "failing", message)
+        expect("the former certificate", lab.ca.handshake(lab.peers[1].addr, "own.example", trust)[0] != "!", True)
+    await_answer(lab, (200, "shop"), "shop.example", secure=True)
+    expect("an order", "own.example" in lab.ca.orders, False)
 
 
-def events_come_by_tls(cluster):
-    """Server-sent events by TLS: what is there, a change, a large one; who vanishes is noticed."""
-    streams_come_by_tls(cluster, Events, "events")
+def an_alert_before_expiry(lab):
+    """It fires for the service whose certificate has less than a sixth of its lifetime left."""
+    set_secret(lab, "own-tls", dated(lab, -9, 1))
+    found = wait("the alert", lambda: [a["subject"] for a in lab.peers[0].ask("alerts") if a["rule"] == "https-expiring"], 60)
+    expect("its subjects", found, ["own"])
 
 
-def websockets_come_by_tls(cluster):
-    """The same by WebSocket; its client's frames, the first one right behind the request; its close."""
-    streams_come_by_tls(cluster, Messages, "sockets")
-    ws = Messages(cluster, "/api/v1/changes?after=now", behind=WebSocket.packed(PING, b"early"))
-    expect("a WebSocket", ws.status, 101)
-    expect("behind the request", ws.control(PONG), b"early")
-    ws.connection.sendall(b"".join(ws.packed(PING, b"%d" % n) for n in range(1000)))
-    expect("many", [ws.control(PONG) for _ in range(1000)], [b"%d" % n for n in range(1000)])
-    ws.send(TEXT, b"x" * 3000)
-    ws.send(CLOSE, b"\x03\xe8")
-    expect("close", ws.control(CLOSE), b"\x03\xe8")
-    expect("and the end", ws.frame(), None)
+def disable_and_enable(lab):
+    """After `kith certs disable` nothing is ordered and the certificates stay. The next account orders only what is missing."""
+    before = list(lab.ca.orders)
+    lab.peers[0].kith("certs", "disable")
+    point(lab, "new.example")
+    lab.site("new", "new.example")
+    lab.await_state("new.example", "off", "kith certs enable")
+    await_answer(lab, (200, "new"), "new.example")
+    await_answer(lab, (308, "https://shop.example" + CHALLENGE), "shop.example", path=CHALLENGE)
+    await_answer(lab, (200, "shop"), "shop.example", secure=True)
+    expect("the setting and the orders", (lab.peers[0].ask("certs", "settings")["enabled"], lab.ca.orders), (False, before))
+    lab.peers[0].kith(*lab.ca.enable_words())
+    await_answer(lab, (200, "new"), "new.example", secure=True)
+    expect("the orders", lab.ca.orders, before + ["new.example"])
 
 
-def websockets_by_tls_are_bounded(cluster):
-    """Each has three descriptors: beyond a sixteenth of all connections they are refused, until some have gone."""
-    crowd = []
-    while len(crowd) <= WEBSOCKETS and (not crowd or crowd[-1].status == 101):
-        crowd.append(Messages(cluster, "/api/v1/changes?after=now"))
-    expect("one too many (%d)" % len(crowd), crowd.pop().status, 429)
-    expect("waiting", metric(cluster.peers[0], "kith_http_waiting"), len(crowd))
-    expect("others", curl("--cacert", path(cluster, "pem"), secure(cluster, "/api/v1/members"))[0], 200)
-    for one in crowd:
-        one.close()
-    wait("they have gone", lambda: metric(cluster.peers[0], "kith_http_waiting") == 0, 10)
-    expect("again", Messages(cluster, "/api/v1/changes?after=now").status, 101)
+def a_reload_closes_no_port(lab):
+    """No host has taken its own HAProxy for another program on port 443."""
+    expect("such hosts", [p.name for p in lab.peers if "cannot listen" in pathlib.Path(p.log).read_text()], [])
 
 
-def the_access_log_tells_of_each_request(cluster):
-    """Who, what, status, bytes and time; a token as a word; and it goes on in a new file after SIGHUP."""
-    peer = cluster.peers[0]
-    for _ in range(3):
-        _, _, body = curl(url(peer, "/v1/status/peers"))
-    curl("-I", url(peer, "/v1/status/leader"))
-    curl("-H", "X-Consul-Token: nonsense", url(peer, "/v1/status/leader?token=secret"))
-    curl("-X", "DELETE", url(peer, "/api/v1/members"))
-    wait("its lines", lambda: lines(cluster)[-1][2] == "DELETE", 10)
-    found = lines(cluster)[-6:]
-    expect("reads", found[:3], 3 * [("127.0.0.1", "-", "GET", "/v1/status/peers", "200", str(len(body)))])
-    expect("without a body", found[3][2:], ("HEAD", "/v1/status/leader", "200", "0"))
-    expect("with a token", found[4][1:5], ("token", "GET", "/v1/status/leader?token=-", "200"))
-    expect("refused", found[5][2:5], ("DELETE", "/api/v1/members", "405"))
-    os.rename(path(cluster, "log"), path(cluster, "log.before"))
-    peer.signal(signal.SIGHUP)
-    wait("a new file", lambda: os.path.exists(path(cluster, "log")), 10)
-    get(peer, "/v1/status/peers")
-    wait("its line", lambda: [line[3] for line in lines(cluster)] == ["/v1/status/peers"], 10)
-    expect("the former one", len(lines(cluster, "log.before")) >= 6, True)
+def another_https_port(lab):
+    """The redirect names the port, unless the client came through NAT or a proxy."""
+    lab.peers[0].kith("ingress", "set", "--https-port", "8443")
+    await_answer(lab, (200, "shop"), "shop.example", secure=True, port=8443)
+    for host, location in ("shop.example", "shop.example:8443"), ("shop.example:80", "shop.example:8443"), ("shop.example:81", "shop.example"):
+        await_answer(lab, (308, "https://%s/a?b" % location), "shop.example", path="/a?b", headers={"Host": host})
+    await_answer(lab, (308, "https://shop.example/"), "shop.example", headers={"X-Forwarded-For": "192.0.2.9"})
 
 
-def a_renewed_certificate_is_taken(cluster):
-    """After SIGHUP the new one is shown, and streams go on; one that is broken is refused, and the former one stays. Streams hear of
-    the daemon's end."""
-    peer = cluster.peers[0]
-    expect("before", served(cluster), "first")
-    expect("names", (by_name(cluster, "first.example.com"), by_name(cluster, "second.example.com")), (200, 421))
-    streams = [kind(cluster, "/api/v1/changes?after=now") for kind in (Events, Messages)]
-    certificate(cluster, "second")
-    peer.signal(signal.SIGHUP)
-    wait("the new one", lambda: served(cluster) == "second", 10)
-    with open(path(cluster, "pem"), "w", encoding="utf-8") as f:
-        f.write("nonsense\n")
-    peer.signal(signal.SIGHUP)
-    with open(peer.log, encoding="utf-8") as log:
-        wait("a word about it", lambda: "goes on with its former certificate" in log.read(), 10)
-    expect("the former one", served(cluster), "second")
-    expect("names", (by_name(cluster, "first.example.com"), by_name(cluster, "second.example.com")), (421, 200))
-    registered(cluster, "renewed", 1)
-    for stream in streams:
-        until(stream, lambda name, data: name == "service" and data["service"] == "renewed")
-    peer.signal(signal.SIGTERM)
-    for stream in streams:
-        expect("the end", stream.next(), ("end", {"text": "this peer is stopping: ask another one"}))
-    expect("of the events", streams[0].next(), None)
-    expect("of the WebSocket", streams[1].next()[0], 1001)
-    expect("the daemon's end", peer.wait_end(20), 0)
+def key_files(peer):
+    return glob.glob(peer.data + "/mesh/https-*.pem")
 
 
-def a_missing_certificate_is_told(cluster):
-    """Flags that do not fit, and files that are not there, are said before anything starts."""
-    def start(*flags):
-        done = subprocess.run(cluster.peers[0].command(*flags), capture_output=True, text=True, timeout=20, check=False)
-        return done.returncode, done.stderr
-    code, words = start("--http", "https://127.8.14.1:1")
-    expect("no certificate", (code, "--http-cert" in words), (2, True))
-    code, words = start("--http-cert", "/nowhere.pem", "--http-key", "/nowhere.key", "--http", "https://127.8.14.1:%d" % TLS_PORT)
-    expect("no such file", (code, "/nowhere.pem" in words), (1, True))
+def keys_stay_private(lab):
+    """No key is in a log, in the list of secrets, or in a file that another user can read."""
+    expect("the secrets", sorted(s["name"] for s in lab.peers[0].ask("secret", "list")), ["dns", "own-tls"])
+    for peer in lab.peers:
+        log = pathlib.Path(peer.log).read_text()
+        expect("keys in the log", ("PRIVATE KEY" in log, "-password" in log), (False, False))
+        expect("the modes", {os.stat(f).st_mode & 0o777 for f in key_files(peer)}, {0o600})
+        wait("lego's files are removed", lambda p=peer: not os.path.exists(p.data + "/acme"), 60)
+    lab.peers[0].kith("ingress", "set", "--hosts", "none")
+    wait("no keys on hosts without an ingress", lambda: not any(key_files(p) for p in lab.peers), 60)
 
 
 def main():
-    with Cluster(1, net=NET) as cluster:
-        certificate(cluster, "first")
-        peer = cluster.peers[0]
-        six = ("--http", "https://[::1]:%d" % (TLS_PORT + 10000)) if has_ipv6() else ()
-        peer.start("--http", "%s:5486" % peer.addr, "--http", "https://%s:%d" % (peer.addr, TLS_PORT), *six, "--http-cert",
-                   path(cluster, "pem"), "--http-key", path(cluster, "key"), "--http-log", path(cluster, "log"))
-        cluster.wait_alive(60)
-        wait("HTTP", lambda: get(peer, "/api/v1/members"), 20)
-        return story(*on(cluster, tls_shows_the_given_certificate, changes_and_waiting_work_by_tls, events_come_by_tls,
-                         websockets_come_by_tls, websockets_by_tls_are_bounded, the_access_log_tells_of_each_request, a_renewed_certificate_is_taken, a_missing_certificate_is_told))
+    with HttpsLab(2) as lab:
+        lab.start().wait_alive(90)
+        return story(*on(lab, nothing_is_ordered_without_the_terms, a_name_is_enough, several_names_and_the_redirect,
+                         a_name_that_points_elsewhere, a_ca_that_is_down_or_limits_the_rate, a_wildcard,
+                         a_team_needs_approval_for_the_dns_challenge, a_certificate_of_your_own, an_alert_before_expiry,
+                         disable_and_enable, a_reload_closes_no_port, another_https_port, keys_stay_private))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    finish(main)

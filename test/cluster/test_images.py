@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Services that run in containers: images from a registry and from a layout, limits, restarts, and images that are bad."""
+import json
 import os
 import re
 import signal
@@ -98,11 +99,20 @@ def make_images(folder):
     images.write_image(folder, "broken", [images.layer({})], config)
 
 
+def blobs_of_web(cluster):
+    """The digests of its configuration and of its layer."""
+    with urllib.request.urlopen(urllib.request.Request("http://%s/v2/web/manifests/1" % REGISTRY, headers={
+            "Accept": "application/vnd.oci.image.manifest.v1+json"}), timeout=60) as answer:
+        manifest = json.load(answer)
+    return manifest["config"]["digest"], manifest["layers"][0]["digest"]
+
+
 def twenty_of_one_image(cluster):
     """Twenty instances of an image run, and it was fetched once."""
     apply(cluster, MANY)
     cluster.wait_healthy(120)
-    expect("fetched layers and configurations", cluster.registry.asked("/v2/web/blobs/"), 2)
+    expect("fetches of its configuration, one of them for the architecture, and of its layer",
+           [cluster.registry.asked("/v2/web/blobs/" + digest) for digest in blobs_of_web(cluster)], [2, 1])
     found = cluster.peers[0].ask("instances", "web")
     port = found[0]["ports"][0]["port"] if isinstance(found[0]["ports"], list) else found[0]["ports"]["http"]
     with urllib.request.urlopen("http://%s.1:%d/who" % (NET, port), timeout=5) as answer:
@@ -268,9 +278,14 @@ def memory_runs_out(cluster):
 
 
 def a_busy_registry(cluster):
-    """A registry that answers 429 is waited for."""
-    server = images.Busy(BUSY, REGISTRY, 2, part="/blobs/")  # not the lookup of the tag, which `kith apply` waits for
-    apply(cluster, ONE % ("patient", BUSY + "/web:1"))
+    """A tag is pinned even if the registry refuses its configuration. A registry that answers 429 is waited for."""
+    config, _ = blobs_of_web(cluster)
+    server = images.Busy(BUSY, REGISTRY, 1, status=403, part=config)
+    apply(cluster, ONE % ("patient", BUSY + "/web:1") + "count: 0\n")
+    expect("refusals left after the lookup", server.refusals, 0)
+    expect("pinned without its architecture", bool(cluster.peers[0].ask("rollout", "patient")["versions"][0]["digest"]), True)
+    server.refusals, server.status = 2, 429
+    cluster.peers[0].kith("scale", "patient", "1")
     reason(cluster, "patient", "too many requests")
     cluster.wait_healthy(60, services=["patient"])
     expect("refusals left", server.refusals, 0)

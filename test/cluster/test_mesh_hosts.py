@@ -238,6 +238,8 @@ def the_outside_comes_in(lab):
     wait("an answer", lambda: status(lab, front, "-H", "Host: shop.example", entry + "/api/x") == "200", 30)
     expect("another path", status(lab, front, "-H", "Host: shop.example", entry + "/apis"), "404")
     expect("another name", status(lab, front, "-H", "Host: other.example", entry + "/api"), "404")
+    expect("the flag turns the default off", [peer.ask("ingress")["hosts"] for peer in lab.peers], [["none"]] * HOSTS)
+    expect("another host", status(lab, front, "http://%s/" % lab.peers[1].addr), "000")
 
 
 EC, WEAK = ("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"), ("rsa:1024",)  # OpenSSL refuses to serve with the second

@@ -39,7 +39,7 @@ defaults
   timeout server 10s
   retries 0
 frontend out
-  bind {addr}:5480
+  bind {addr}:9480
   use_backend %[path,field(2,/)]
 backend good
   http-reuse always
@@ -99,7 +99,7 @@ def prepare(pair):
 def call(backend):
     """Status and text of a request from host 1 that takes this way."""
     try:
-        with urllib.request.urlopen("http://%s:5480/%s" % (ADDR, backend), timeout=10) as answer:
+        with urllib.request.urlopen("http://%s:9480/%s" % (ADDR, backend), timeout=10) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as e:
         return e.code, ""

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Private networks on hosts that lack something, limited tokens, `kith forward`, and containers on the host's network."""
 import contextlib
+import json
 import os
 import shutil
 import signal
@@ -207,10 +208,19 @@ def limited(cluster):
     wait("the limited token's program to time out",
          lambda: [i for i in first.ask("instances", "team-job") if i["state"] in ("failed", "stopped")], 60)
     expect("what it got", "ok" in first.kith("logs", "team-job").split(), False)
+    # By way of a redirect, which no check of the URL sees. The sum is wrong, and a refusal would tell the right one.
+    redirect = "while :; do printf 'HTTP/1.0 302 x\\r\\nLocation: %s\\r\\n\\r\\n' | /bin/busybox nc -l -p 8099; done" % target
+    cluster.apply(json.dumps({"service": "redirect", "count": "every", "run": {"exec": ["/bin/sh", "-c", redirect]}}))
+    artifact = plain + "artifact: {url: 'http://%s:8099/x', sha256: '%%s'}\n" % first.addr
+    expect("a service with that artifact", apply(artifact % ("team-fetch", "0" * 64)).stderr, "")
+    cluster.apply(artifact % ("trusted-fetch", "1" * 64))  # with the same sum it would wait for the other download
+    wait("an admin's service to get the page", lambda: "its sum is" in first.kith("why", "trusted-fetch"), 60)
+    expect("the limited token's service gets it", "its sum is" in first.kith("why", "team-fetch"), False)
     image = "localhost/box@sha256:" + "0" * 64  # pinned, so that no registry is asked
     container = "service: team-box\nrun: {image: '" + image + "'}\nnetwork: %s\n"
-    for network in ("private", "{networks: {default: {external: true}}}", "{service: web}\nplace: {with: [web]}"):
-        expect("the refusal of " + network, "run on service:web" in apply(container % network).stderr, True)
+    for network, lacks in (("private", "<owner>"), ("{networks: {default: {external: true}}}", "<owner>"),
+                           ("{service: web}\nplace: {with: [web]}", "web")):
+        expect("the refusal of " + network, "run on service:" + lacks in apply(container % network).stderr, True)
     expect("a network without an owner", "run on node:*" in apply(container % "{networks: {edge: {external: true}}}").stderr, True)
     expect("a network of its own", apply(container % "{networks: [team]}\ncount: 0").stderr, "")
 

@@ -17,7 +17,7 @@ run: {exec: [/bin/sh, -c, "%s"]}
 ports: {http: auto}
 env: {A: "${addr}", P: "${port.http}", VERSION: "%s"}
 min_up: 1s
-rollback: 4s
+rollback: %s
 restart: {backoff: [200ms], max: 0}
 %s
 """
@@ -25,10 +25,10 @@ CHECK = "check: {http: /, every: 200ms, timeout: 2s}"
 SERVES = "exec /usr/bin/python3 -m http.server --bind $A $P"
 
 
-def apply(cluster, count, program, version, check, *more):
+def apply(cluster, count, program, version, check, *more, rollback="4s"):
     path = os.path.join(cluster.folder, "web.yaml")
     with open(path, "w") as f:
-        f.write(SERVICE % (count, program, version, check))
+        f.write(SERVICE % (count, program, version, rollback, check))
     return cluster.peers[0].kith("apply", path, *more, check=False, timeout=130)
 
 
@@ -49,7 +49,7 @@ def goes_back(cluster, count, program, check):
     before = healthy_pids(peer)
     told = len([e for e in peer.ask("events") if e["what"] == "service-back"])
     bad = apply(cluster, count, program, "bad", check, "--wait", "--timeout", "120s")
-    expect("exit status of a bad version", (bad.returncode, "went back" in bad.stderr), (1, True))
+    expect("exit status of a bad version", (bad.returncode, "was rolled back" in bad.stderr), (1, True))
     wait("all to be well again", lambda: rollout(peer)["settled"], 60)
     kept = len(before & healthy_pids(peer))
     if kept < count - 1:
@@ -103,6 +103,25 @@ def the_only_one():
         expect("calls", len(seen) > 10, True)
 
 
+def slow_to_listen():
+    """Without a check, no call fails while a version that opens its port long after min_up takes over."""
+    with Cluster(1, net="127.3.15", secure=False) as cluster:
+        cluster.start("--insecure")
+        cluster.wait_alive(60)
+        peer, stop, seen = cluster.peers[0], threading.Event(), []
+        expect("first", apply(cluster, 1, SERVES, "one", CHECK, "--wait", "--timeout", "120s").returncode, 0)
+        client = threading.Thread(target=calls_until, args=(stop, peer, seen))
+        client.start()
+        try:
+            expect("slow", apply(cluster, 1, "sleep 3; " + SERVES, "two", "", "--wait", "--timeout", "120s", rollback="100s").returncode, 0)
+            expect("never listens", apply(cluster, 1, "exec sleep 1000", "bad", "", "--wait", "--timeout", "120s").returncode, 1)
+        finally:
+            stop.set()
+            client.join()
+        expect("errors", [e for e in seen if e], [])
+        expect("calls", len(seen) > 10, True)
+
+
 def by_hand():
     """kith rollback brings the version before back; --wait ends when each change is so."""
     with Cluster(2, net="127.3.14") as cluster:
@@ -126,4 +145,4 @@ def by_hand():
 
 
 if __name__ == "__main__":
-    sys.exit(story(bad_versions, the_only_one, by_hand))
+    sys.exit(story(bad_versions, the_only_one, slow_to_listen, by_hand))

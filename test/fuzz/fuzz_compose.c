@@ -36,7 +36,10 @@ static void use(struct compose_context *c, const struct compose_project *project
 
     json_decref(compose_model_json(project, c->mem));
     (void)compose_origin(project, c->mem);
-    if (compose_translate(&services, c, project, &(struct translate_options){0})) {
+    if (compose_translate(&services, c, project,
+                          &(struct translate_options){.building = BUILDING_BY_POLICY})) {
+        for (const struct compose_build *b = services.builds; b; b = b->next)
+            (void)compose_build_platform(b, bytes_str("amd64"), c->mem);
         for (uint32_t i = 0; i < services.count; i++) {
             service_spec_encode(&out, &services.specs[i]);
             bundle_encode(&out, &services.bundles[i]);

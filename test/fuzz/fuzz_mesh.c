@@ -1,4 +1,5 @@
-/* What HAProxy tells of requests and refusals, with names in it that strangers sent. */
+/* What HAProxy tells of requests and refusals, with names in it that strangers sent; and a former daemon's file. */
+#include "mesh/haproxy_ingress.h"
 #include "mesh/refusals.h"
 #include "mesh/requests.h"
 
@@ -19,5 +20,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < out.len; i++)
         assert(out.data[i] >= ' ' && out.data[i] < 0x7f);
     buf_deinit(&out);
+    struct bytes binds = haproxy_ingress_binds(line);
+
+    assert(!binds.len || (binds.data > data && binds.data + binds.len <= data + size));
+    assert(binds.len || !haproxy_ingress_has(binds, "0.0.0.0:80"));
+    (void)haproxy_ingress_has(binds, "[::]:443");
     return 0;
 }

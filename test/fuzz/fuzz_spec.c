@@ -4,6 +4,9 @@
 #include "spec/batch_file.h"
 #include "spec/config.h"
 #include "spec/encoding.h"
+#include "spec/heal_file.h"
+#include "spec/residency_file.h"
+#include "spec/rule_file.h"
 #include "spec/scenario.h"
 #include "spec/service_file.h"
 #include "spec/service_write.h"
@@ -77,6 +80,10 @@ static void read_others(struct bytes text)
     struct spec_errors errors;
     struct config config;
     struct scenario scenario;
+    struct heal_flows flows;
+    struct put_residency residency;
+    const struct rule_spec *rules;
+    size_t rules_n;
 
     spec_errors_init(&errors, "fuzz", text, &mem);
     int result = config_read(&config, text, &mem, &errors);
@@ -84,6 +91,15 @@ static void read_others(struct bytes text)
     assert(result == (errors.count ? SPEC_BAD : 0));
     spec_errors_init(&errors, "fuzz", text, &mem);
     result = scenario_read(&scenario, text, &mem, &errors);
+    assert(result == (errors.count ? SPEC_BAD : 0));
+    spec_errors_init(&errors, "fuzz", text, &mem);
+    result = heal_file_read(&flows, text, &mem, &errors);
+    assert(result == (errors.count ? SPEC_BAD : 0));
+    spec_errors_init(&errors, "fuzz", text, &mem);
+    result = residency_file_read(&residency, text, &mem, &errors);
+    assert(result == (errors.count ? SPEC_BAD : 0));
+    spec_errors_init(&errors, "fuzz", text, &mem);
+    result = rule_file_read(&rules, &rules_n, text, &mem, &errors);
     assert(result == (errors.count ? SPEC_BAD : 0));
     arena_deinit(&mem);
 }

@@ -9,6 +9,7 @@ fuzz_targets += {'state': [kith_state_dep, kith_pki_dep, kith_auth_dep, kith_aud
 fuzz_targets += {'trust': [kith_pki_dep, kith_auth_dep, kith_audit_dep]}
 fuzz_targets += {'audit': [kith_pki_dep, kith_auth_dep, kith_audit_dep]}
 fuzz_targets += {'mesh': [kith_mesh_dep]}
+fuzz_targets += {'lego': [kith_calendar_dep, kith_wire_dep, declare_dependency(sources: files('../../src/daemon/acme/lego_output.c'))]}
 fuzz_targets += {'topic': [kith_gossip_dep]}
 fuzz_targets += {'http': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep]}
 fuzz_targets += {'access': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep]}
@@ -19,6 +20,13 @@ fuzz_targets += {'calendar': [kith_calendar_dep]}
 fuzz_targets += {'nats': [kith_base_dep, declare_dependency(sources: files('../../src/bus/nats/nats_frame.c'))]}
 fuzz_targets += {'schema': [kith_bus_rpc_dep]}
 fuzz_targets += {'earn': [kith_earn_dep]}
+fuzz_targets += {'remote': [kith_remote_dep]}
+fuzz_targets += {'image': [kith_runtime_dep, kith_os_dep, kith_wire_dep, jansson, sodium, declare_dependency(sources: files(
+    '../../src/image/image_description.c',
+    '../../src/image/image_files.c',
+    '../../src/image/image_inspect.c',
+    '../../src/image/image_work.c',
+))]}
 fuzz_targets += {'rules': [kith_bus_rules_dep], 'rule_run': [kith_bus_rules_dep]}
 fuzz_targets += {'compose': [kith_compose_dep]}
 fuzz_targets += {'network': [kith_network_dep, kith_runtime_dep]}

@@ -16,9 +16,8 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import stack_steps  # noqa: E402
 from cluster import ROOT, Failed, expect, finish, story, wait  # noqa: E402
-from machine import Machine, image  # noqa: E402
+from machine import CACHE, Machine, image  # noqa: E402
 
-CACHE = os.environ.get("KITH_IMAGES") or os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "kith")
 SERVICE = "service: sleeper\ncount: 2\nrun: {exec: [/bin/sleep, 100000]}\n"
 SLOW = """service: slow
 run: {exec: [/bin/sh, -c, "trap \\"sleep 15; echo in order >/var/tmp/slow; exit\\" USR1; while :; do sleep 1; done"]}

@@ -78,7 +78,8 @@ static void show_way(struct exchange *x)
 
 /* ---- signing in ---- */
 
-static void show_session(struct exchange *x)
+/* `key` is empty except in the response to signing in. */
+static void write_session(struct exchange *x, struct bytes key)
 {
     struct buf *out = answer_json(x);
     bool trusted = x->as != EXCHANGE_GUEST || !x->hub->token.len;
@@ -94,7 +95,14 @@ static void show_session(struct exchange *x)
     json_bool_of(out, "by_roles",
                  x->as == EXCHANGE_HOLDER ||
                      (x->as == EXCHANGE_GUEST && x->from_here && x->hub->rolebook.anonymous));
+    if (key.len)
+        json_text_of(out, "key", key);
     json_close(out, '}');
+}
+
+static void show_session(struct exchange *x)
+{
+    write_session(x, (struct bytes){0});
 }
 
 static void set_cookie(struct exchange *x, const char *value, kith_time lasts_us)
@@ -123,7 +131,7 @@ static struct bytes token_of(const struct exchange *x)
 
 static void sign_in(struct exchange *x)
 {
-    struct buf value = {0};
+    struct buf value = {0}, key = {0};
 
     if (!rights_may_sign_in(x))
         return;
@@ -142,8 +150,10 @@ static void sign_in(struct exchange *x)
     else
         session_value(&value, x->hub->token, clock_wall_us() + SESSION_US);
     x->session = arena_bytes(&x->mem, buf_bytes(&value));
-    show_session(x);
+    session_key(&key, x->session, x->hub->token);
+    write_session(x, buf_bytes(&key));
     set_cookie(x, buf_cstr(&value), SESSION_US);
+    buf_deinit(&key);
     buf_deinit(&value);
 }
 

@@ -7,8 +7,8 @@
  * Files are open to everybody and say nothing of the cluster. They go out as they lie in the program, by gzip, which
  * every browser takes. Whatever else is below /ui/ is a page's own address, so it is answered with the page.
  *
- * Whoever signs in sends the peer's token once and gets a cookie (http/session.h) that scripts cannot read and that no
- * page of another site makes the browser send. From other hosts that is taken by TLS only, as changes are.
+ * To sign in, a browser sends a token once. It gets a cookie (http/session.h) that scripts cannot read, and a key
+ * without which the cookie is not valid. From other hosts, signing in needs TLS, as changes do.
  */
 #include "http/route.h"
 

@@ -57,7 +57,7 @@ void native_put_roles(struct exchange *x)
 {
     struct put_roles request = {.force = target_flag(&x->target, "force")};
 
-    if (native_file(x, read_roles, &request))
+    if (native_file(x, read_roles, &request, sizeof(request)))
         native_ask(x, WIRE_PUT_ROLES, &request, native_one);
 }
 

@@ -99,15 +99,15 @@ void native_put_alert_rules(struct exchange *x)
 {
     struct put_alert_rules request = {0};
 
-    if (native_file(x, read_rules, &request.rules))
+    if (native_file(x, read_rules, &request.rules, sizeof(request.rules)))
         native_ask(x, WIRE_PUT_ALERT_RULES, &request, native_one);
 }
 
 void native_check_alert_rules(struct exchange *x)
 {
-    struct alert_rules rules;
+    struct alert_rules rules = {0};
 
-    if (native_file(x, read_rules, &rules))
+    if (native_file(x, read_rules, &rules, sizeof(rules)))
         native_answer(x, 200,
                       json_pack("{s:I, s:I}", "rules", (json_int_t)rules.rules_n, "receivers",
                                 (json_int_t)rules.receivers_n));

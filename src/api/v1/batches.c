@@ -21,9 +21,9 @@ static const char *out_of_reach(const struct batch_file *file)
 
 void native_batch(struct exchange *x)
 {
-    struct batch_file file;
+    struct batch_file file = {0};
 
-    if (!native_file(x, batch_file_read, &file))
+    if (!native_file(x, batch_file_read, &file, sizeof(file)))
         return;
     const char *why = out_of_reach(&file);
     json_t *query = native_query(x);

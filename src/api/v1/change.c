@@ -220,7 +220,7 @@ static int read_services(void *ret, struct bytes text, struct arena *mem,
 /* The body is a service file. False: it has errors, which are the answer. */
 static bool read_file(struct exchange *x, struct service_file *ret)
 {
-    bool read = native_file(x, read_services, ret);
+    bool read = native_file(x, read_services, ret, sizeof(*ret));
     const char *why = read ? native_beside(ret) : NULL;
 
     if (why)
@@ -230,7 +230,7 @@ static bool read_file(struct exchange *x, struct service_file *ret)
 
 void native_validate(struct exchange *x)
 {
-    struct service_file file;
+    struct service_file file = {0};
     json_t *names = json_array();
 
     if (!read_file(x, &file)) {
@@ -245,7 +245,7 @@ void native_validate(struct exchange *x)
 
 void native_what_if_applied(struct exchange *x)
 {
-    struct service_file file;
+    struct service_file file = {0};
 
     if (read_file(x, &file))
         native_ask(x, WIRE_GET_WHAT_IF,
@@ -255,7 +255,7 @@ void native_what_if_applied(struct exchange *x)
 void native_apply(struct exchange *x)
 {
     struct apply request = {0};
-    struct service_file file;
+    struct service_file file = {0};
     json_t *query = native_query(x);
 
     if (read_file(x, &file) && native_read_object(x, &apply_struct, &request, query)) {

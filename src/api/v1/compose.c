@@ -1,7 +1,8 @@
 /*
  * Compose files over HTTP. A worker (http/worker.h) reads the file and resolves its images.
  *
- * A deploy takes the steps of `kith deploy`: get_stacks for the digests in use, the worker, get_plan, and apply.
+ * A deploy takes the steps of `kith deploy`: get_stacks for the digests in use, the worker that loads, get_pushed, the
+ * worker that resolves, get_plan, and apply.
  */
 #include "api/v1/compose_request.h"
 #include "api/v1/native.h"
@@ -12,6 +13,8 @@
 #include "http/rights.h"
 #include "http/worker.h"
 #include "image/image_inspect.h"
+#include "os/clock.h"
+#include "wire/gen/push.h"
 #include "wire/text.h"
 
 #include <stdlib.h>
@@ -26,6 +29,8 @@ struct compose_job {
 
     struct stack_list deployed;
     struct translated services;
+    struct get_pushed lookup;
+    struct image_facts *pushed; /* NULL: the lookup has not been answered */
     struct get_plan plan;
     struct apply apply;
     json_t *answer;
@@ -101,6 +106,18 @@ static bool inspect(void *arg, struct image_facts *images, uint32_t count, struc
     return image_inspect(images, count, COMPOSE_INSPECT_TIMEOUT_S, mem, why);
 }
 
+static void load_services(void *data)
+{
+    struct compose_job *job = data;
+
+    if (!compose_load_standalone(&job->project, &job->c, &job->request.file) ||
+        !compose_translate(&job->services, &job->c, &job->project, &job->request.options))
+        return;
+    job->lookup = (struct get_pushed){.names = compose_image_names(&job->services, &job->mem),
+                                      .names_n = job->services.count,
+                                      .stack = bytes_str(job->project.name)};
+}
+
 /* The stack keeps its origin, so that commands in its directory still find it. */
 static void translate(void *data)
 {
@@ -109,11 +126,11 @@ static void translate(void *data)
     struct compose_resolver resolver = {.run = inspect,
                                         .deployed =
                                             job->deployed.stacks_n ? job->deployed.stacks : NULL,
+                                        .pushed = job->pushed,
+                                        .now_ms = clock_wall_us() / KITH_MS,
                                         .pull = job->request.pull};
 
-    if (!compose_load_standalone(&job->project, &job->c, &job->request.file) ||
-        !compose_translate(&job->services, &job->c, &job->project, options) ||
-        !compose_resolve(&job->services, &job->c, &job->project, options, &resolver) ||
+    if (!compose_resolve(&job->services, &job->c, &job->project, options, &resolver) ||
         !compose_deployment(&job->plan, &job->c, &job->project, &job->services, options))
         return;
     if (resolver.deployed)
@@ -131,7 +148,25 @@ static void on_stack(struct exchange *x, enum wire_kind kind, struct bytes paylo
         stack_list_decode(&job->deployed, arena_bytes(&job->mem, payload), &job->mem, &err))
         answer_error(x, 500, "internal", "the peer's answer cannot be read");
     else
-        worker_start(x, translate);
+        worker_start(x, load_services);
+}
+
+static void on_pushed(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    struct pushed_images found;
+    struct wire_error err;
+
+    if (kind != WIRE_PUSHED_IMAGES ||
+        pushed_images_decode(&found, arena_bytes(&job->mem, payload), &job->mem, &err) ||
+        found.images_n != job->services.count) {
+        answer_error(x, 500, "internal", "the peer's answer cannot be read");
+        return;
+    }
+    job->pushed = arena_array(&job->mem, found.images_n + 1, sizeof(*job->pushed));
+    for (uint32_t i = 0; i < found.images_n; i++)
+        job->pushed[i] = found.images[i].facts;
+    worker_start(x, translate);
 }
 
 static void add_note(json_t *notes, const char *line, struct arena *mem)
@@ -229,6 +264,8 @@ void native_deploy(struct exchange *x)
     }
     const struct compose_job *job = finished(x);
 
-    if (job)
+    if (job && !job->pushed)
+        native_ask(x, WIRE_GET_PUSHED, &job->lookup, on_pushed);
+    else if (job)
         native_ask(x, WIRE_GET_PLAN, &job->plan, on_plan);
 }

@@ -20,9 +20,9 @@ void native_flag(struct exchange *x)
 
 void native_put_flags(struct exchange *x)
 {
-    struct put_flags request;
+    struct put_flags request = {0};
 
-    if (!native_file(x, flag_file_read, &request))
+    if (!native_file(x, flag_file_read, &request, sizeof(request)))
         return;
     request.anew = target_flag(&x->target, "anew");
     native_ask(x, WIRE_PUT_FLAGS, &request, native_one);

@@ -39,14 +39,14 @@ void native_put_heal_flows(struct exchange *x)
 {
     struct put_heal_flows request = {0};
 
-    if (native_file(x, read_flows, &request.flows))
+    if (native_file(x, read_flows, &request.flows, sizeof(request.flows)))
         native_ask(x, WIRE_PUT_HEAL_FLOWS, &request, native_one);
 }
 
 void native_check_heal_flows(struct exchange *x)
 {
-    struct heal_flows flows;
+    struct heal_flows flows = {0};
 
-    if (native_file(x, read_flows, &flows))
+    if (native_file(x, read_flows, &flows, sizeof(flows)))
         native_answer(x, 200, json_pack("{s:I}", "flows", (json_int_t)flows.flows_n));
 }

@@ -3,6 +3,8 @@ kith_api_v1_sources = files(
     'access.c',
     'alerts.c',
     'audit.c',
+    'ingress.c',
+    'images.c',
     'batches.c',
     'change.c',
     'changes.c',

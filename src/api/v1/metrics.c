@@ -18,6 +18,9 @@
 
 /* Those that docs/metrics.md marks as *now*, and the largest of something: they go up and down. */
 static const char *const gauges[] = {
+    "https.certificates",
+    "https.failing",
+    "https.first_expiry_seconds",
     "gossip.convergence_p50_us",
     "gossip.convergence_p99_us",
     "gossip.doubt",

@@ -118,6 +118,16 @@ void native_rotation(struct exchange *x);
 /* audit.c */
 void native_audit(struct exchange *x);
 void native_audit_heads(struct exchange *x);
+void native_images(struct exchange *x);
+void native_images_prune(struct exchange *x);
+void native_ingress(struct exchange *x);
+void native_ingress_set(struct exchange *x);
+void native_certs(struct exchange *x);
+void native_certs_retry(struct exchange *x);
+void native_https(struct exchange *x);
+void native_https_enable(struct exchange *x);
+void native_https_disable(struct exchange *x);
+void native_https_dns(struct exchange *x);
 void native_audit_settings(struct exchange *x);
 void native_audit_on(struct exchange *x);
 void native_audit_off(struct exchange *x);

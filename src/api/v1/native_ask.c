@@ -1,9 +1,13 @@
 #include "api/v1/native_ask.h"
 
 #include "api/v1/message.h"
+#include "http/session.h"
+#include "http/worker.h"
 #include "spec/encoding.h"
 #include "view/reply_fields.h"
 #include "wire/frame.h"
+
+#include <string.h>
 
 /* ---- what is asked for ---- */
 
@@ -24,7 +28,8 @@ json_t *native_body(struct exchange *x)
 /* Of how, and not of what. */
 static bool is_about_request(struct bytes name)
 {
-    return bytes_equal_str(name, "token") || bytes_equal_str(name, "timeout");
+    return bytes_equal_str(name, "token") || bytes_equal_str(name, "timeout") ||
+           bytes_equal_str(name, SESSION_KEY_PARAMETER);
 }
 
 json_t *native_query(const struct exchange *x)
@@ -138,23 +143,84 @@ static int append(const char *data, size_t len, void *out)
     return 0;
 }
 
-bool native_file(struct exchange *x, spec_reader *reader, void *ret)
+/* A file is parsed into `result`. `mem` holds all that it points to. */
+struct parse {
+    spec_reader *reader;
+    struct buf text, report;
+    struct arena mem;
+    void *result;
+    int status;
+};
+
+static void parse_text(struct parse *p, struct buf *text, struct arena *mem)
 {
     struct spec_errors errors;
-    struct buf report = {0};
 
-    encoding_make_plain(&x->body);
-    spec_errors_init(&errors, "body", buf_bytes(&x->body), &x->mem);
-    int r = reader(ret, buf_bytes(&x->body), &x->mem, &errors);
+    encoding_make_plain(text);
+    spec_errors_init(&errors, "body", buf_bytes(text), mem);
+    p->status = p->reader(p->result, buf_bytes(text), mem, &errors);
+    if (p->status > 0)
+        spec_errors_print(&errors, &p->report);
+}
 
-    if (r > 0) {
-        spec_errors_print(&errors, &report);
-        answer_error(x, 400, "bad_request", "%s", buf_cstr(&report));
-    } else if (r < 0) {
+static void parse_in_worker(void *data)
+{
+    struct parse *p = data;
+
+    parse_text(p, &p->text, &p->mem);
+}
+
+static void parse_deinit(void *data)
+{
+    struct parse *p = data;
+
+    buf_deinit(&p->text);
+    buf_deinit(&p->report);
+    arena_deinit(&p->mem);
+}
+
+static bool parse_succeeded(struct exchange *x, struct parse *p)
+{
+    if (p->status > 0)
+        answer_error(x, 400, "bad_request", "%s", buf_cstr(&p->report));
+    else if (p->status < 0)
         answer_error(x, 500, "internal", "the body cannot be read");
+    return p->status == 0;
+}
+
+static void start_worker(struct exchange *x, spec_reader *reader, const void *initial, size_t size)
+{
+    struct parse *p = worker_reserve(x, sizeof(*p), parse_deinit);
+
+    if (!p)
+        return;
+    p->reader = reader;
+    p->result = memcpy(arena_alloc(&p->mem, size), initial, size);
+    buf_append(&p->text, x->body.data, x->body.len);
+    worker_start(x, parse_in_worker);
+}
+
+bool native_file(struct exchange *x, spec_reader *reader, void *ret, size_t size)
+{
+    if (x->worker) {
+        if (!worker_has_ended(x))
+            return false;
+        struct parse *p = worker_data(x);
+
+        memcpy(ret, p->result, size);
+        return parse_succeeded(x, p);
     }
-    buf_deinit(&report);
-    return r == 0;
+    if (x->body.len > NATIVE_INLINE_BYTES) {
+        start_worker(x, reader, ret, size);
+        return false;
+    }
+    struct parse p = {.reader = reader, .result = ret};
+
+    parse_text(&p, &x->body, &x->mem);
+    bool good = parse_succeeded(x, &p);
+
+    parse_deinit(&p);
+    return good;
 }
 
 void native_answer(struct exchange *x, unsigned status, json_t *value)

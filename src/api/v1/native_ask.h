@@ -13,6 +13,7 @@
 #include "spec/errors.h"
 
 #define NATIVE_TIMEOUT_MAX_US (2 * KITH_MIN)
+#define NATIVE_INLINE_BYTES   (16u << 10)
 
 /* Fills in the message from body and query, over what is set already. False: it cannot be read, and the answer says why
  * (400). */
@@ -25,8 +26,10 @@ json_t *native_query(const struct exchange *x);
 bool native_read_object(struct exchange *x, const struct wire_struct *type, void *message,
                         const json_t *object);
 
-/* The body as a file in YAML or JSON. False: it has errors, which are the answer. */
-bool native_file(struct exchange *x, spec_reader *reader, void *ret);
+/* Parses the body as a YAML or JSON file into the `size` bytes at `ret`. False: the handler returns. Then either the
+ * errors are the response, or the body exceeds NATIVE_INLINE_BYTES: a worker (http/worker.h) parses it, and the handler
+ * is called again. */
+bool native_file(struct exchange *x, spec_reader *reader, void *ret, size_t size);
 
 /* Asks the peer; 400 when the message breaks the bounds of its table. */
 void native_ask(struct exchange *x, enum wire_kind kind, const void *message,

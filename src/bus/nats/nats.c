@@ -5,6 +5,7 @@
 #include "bus/nats/nats_inbox.h"
 #include "bus/nats/nats_socket.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/connect.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -196,6 +197,14 @@ int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us)
     return r;
 }
 
+int nats_ping(struct nats *n, kith_time until_us)
+{
+    struct nats_frame f;
+
+    buf_str(&n->out, "PING\r\n");
+    return next(n, &f, until_us);
+}
+
 int nats_watch(struct nats *n)
 {
     if (n->pinged_us > n->heard_us)
@@ -340,6 +349,8 @@ int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
 
 static int connect_to(struct nats *n, const char *host, const char *port, kith_time until_us)
 {
+    if (connect_through_ssh(&n->fd, host, port))
+        return n->fd < 0 ? lost(n, "cannot start ssh", "") : 0;
     const char *why = nats_socket_connect(&n->fd, host, port, (until_us - ask_now()) / KITH_MS);
 
     if (why)

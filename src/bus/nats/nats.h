@@ -73,6 +73,9 @@ void nats_bear_refusals(struct nats *n);
 /* Sends what was posted, and waits for nothing. */
 int nats_flush(struct nats *n, kith_time until_us);
 
+/* Waits until the server has read all that was posted. Only for a connection that expects no message yet. */
+int nats_ping(struct nats *n, kith_time until_us);
+
 /* A server that hangs closes nothing, and its kernel answers for it. To be called about once a second, when nats_next()
  * has been late: NATS_LATE; NATS_LOST: it was asked whether it is there, and has said nothing for some seconds. */
 int nats_watch(struct nats *n);

@@ -363,7 +363,7 @@ int bus_shovel_serve(struct kith *k)
     int status = bus_own_peer(k);
 
     if (status == KITH_DONE)
-        status = bus_be_nobody();
+        status = bus_drop_root(BUS_BRIDGE);
     while (status == KITH_DONE) {
         if (ask_now() >= v.plan_us)
             ask_for_plan(&v);

@@ -274,7 +274,7 @@ static bool replace_own(struct service_spec *spec)
 {
     struct service_spec own;
 
-    for (unsigned doors = 0; doors <= BUS_DOORS; doors++) {
+    for (unsigned doors = 0; doors <= BUS_VARIANTS; doors++) {
         bus_service_fill(&own, 1, doors);
         if (spec_same_process(spec, &own)) {
             bus_service_fill(spec, BUS_SERVERS, doors);

@@ -4,6 +4,7 @@
 #include "bus/server/bus_figures.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
+#include "control/bus/bus_service.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/bus_series.h"
 #include "os/file.h"
@@ -42,13 +43,27 @@ static bool read_answer(struct buf *ret, int fd)
     return false;
 }
 
+/* Appends the secret path that the monitor's pages are below: the quoted value of BUS_MONITOR_FILE, if there is one. */
+static void add_monitor_path(struct buf *out)
+{
+    struct buf conf = {0};
+    const char *quote =
+        file_read(&conf, BUS_MONITOR_FILE, KEY_MAX) == 0 ? strchr(buf_cstr(&conf), '"') : NULL;
+
+    if (quote)
+        buf_append(out, quote + 1, strcspn(quote + 1, "\""));
+    buf_deinit(&conf);
+}
+
 /* By HTTP/1.0, whose answers come in one piece. NULL: none came, or it is no JSON, as refusals are not. */
 static json_t *get_page(const char *host, const char *port, const char *path)
 {
     struct buf request = {0}, answer = {0};
     int fd = -1;
 
-    buf_printf(&request, "GET %s HTTP/1.0\r\n\r\n", path);
+    buf_str(&request, "GET ");
+    add_monitor_path(&request);
+    buf_printf(&request, "%s HTTP/1.0\r\n\r\n", path);
     bool whole = !nats_socket_connect(&fd, host, port, ASK_MS) &&
                  send(fd, request.data, request.len, MSG_NOSIGNAL) == (ssize_t)request.len &&
                  read_answer(&answer, fd);

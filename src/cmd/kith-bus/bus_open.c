@@ -115,6 +115,12 @@ static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why
     return b->nats ? KITH_DONE : KITH_FAILED;
 }
 
+/* Servers learn of a token's key in a moment. While they do, they may close a connection without a word. */
+static bool is_key_unknown(const char *why)
+{
+    return strstr(why, "Authorization Violation") || strstr(why, "has closed the connection");
+}
+
 static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
 {
     const char *folder = getenv("KITH_MESSAGES");
@@ -126,8 +132,8 @@ static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
     bus_renew(ret);
     if (status == KITH_DONE && connect_as(ret, &who, &why))
         status =
-            ret->holder.is && strstr(buf_cstr(&why), "Authorization Violation")
-                ? bus_open_again(ret) /* they learn of a token's key in a moment */
+            ret->holder.is && is_key_unknown(buf_cstr(&why))
+                ? bus_open_again(ret)
                 : kith_failed("no server of the message bus can be reached: %s", buf_cstr(&why));
     buf_deinit(&why);
     return status;

@@ -9,12 +9,12 @@
  * The daemon's socket is root's: both open it, then are nobody. Whoever loses a connection ends, and is started again.
  */
 #include "base/mem.h"
+#include "base/own_user.h"
 #include "base/subject.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 
 #include <grp.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,15 +23,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define FROM_KITH  "Kith-Topic"
-#define PATTERNS   (BUS_SPEC_SUBSCRIBE_MAX_ITEMS / 2) /* each may be two subjects */
-#define LEASE_MS   10000
-#define RENEW_US   (3 * KITH_SEC)
-#define FLUSH_US   (10 * KITH_SEC)
-#define TOGETHER   PUBLISH_PAYLOADS_MAX_ITEMS
-#define BYTES_MAX  (1u << 20) /* of one request to the peer */
-#define QUIET_US   (60 * KITH_SEC)
-#define NOBODY_UID 65534
+#define FROM_KITH "Kith-Topic"
+#define PATTERNS  (BUS_SPEC_SUBSCRIBE_MAX_ITEMS / 2) /* each may be two subjects */
+#define LEASE_MS  10000
+#define RENEW_US  (3 * KITH_SEC)
+#define FLUSH_US  (10 * KITH_SEC)
+#define TOGETHER  PUBLISH_PAYLOADS_MAX_ITEMS
+#define BYTES_MAX (1u << 20) /* of one request to the peer */
+#define QUIET_US  (60 * KITH_SEC)
 
 #define TEXT(s)                                                                                    \
     {                                                                                              \
@@ -113,14 +112,13 @@ int bus_own_peer(struct kith *k)
     return a.result == KITH_CLIENT_OK ? KITH_DONE : kith_failed("%s", kith_client_why(k->client));
 }
 
-int bus_be_nobody(void)
+int bus_drop_root(const char *service)
 {
-    const struct passwd *nobody = geteuid() == 0 ? getpwnam("nobody") : NULL;
-    uid_t uid = nobody ? nobody->pw_uid : NOBODY_UID;
-    gid_t gid = nobody ? nobody->pw_gid : NOBODY_UID;
+    uint32_t id = own_user_builtin(bytes_str(service));
 
-    if (geteuid() == 0 && (setgroups(0, NULL) || setgid(gid) || setuid(uid)))
-        return kith_failed("cannot become nobody");
+    if (geteuid() == 0 &&
+        (setgroups(0, NULL) || setgid(id) || setuid(id) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)))
+        return kith_failed("cannot change to the user id of %s", service);
     return KITH_DONE;
 }
 
@@ -302,7 +300,7 @@ int bus_topics_pass(struct kith *k)
     if (status == KITH_DONE)
         status = bus_open(&b, k);
     if (status == KITH_DONE)
-        status = bus_be_nobody();
+        status = bus_drop_root(BUS_TOPICS);
     if (status == KITH_DONE && !back) { /* only now: who becomes another loses this */
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         status = getppid() == parent ? pass_from_bus(k, &b) : KITH_FAILED;

@@ -135,10 +135,10 @@ int bus_dead_stream(struct bus_link *b); /* the stream of dead letters alone */
 /* Has a service run `kith-bus GROUP serve`, with a key that may do everything on the bus, unless it is there. */
 int bus_helper_apply(struct kith *k, const char *name, const char *group);
 bool bus_has_service(struct kith *k, const char *name);
-/* For a service that starts as root: connects with the peer of this host, whose socket is root's; then it can become
- * nobody. */
+/* For a service that starts as root: connects with the peer of this host, whose socket is root's; then it changes to
+ * its own user id. */
 int bus_own_peer(struct kith *k);
-int bus_be_nobody(void);
+int bus_drop_root(const char *service);
 /* How many dead ones a queue has. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
 uint64_t bus_dead_count_of(struct bus_link *b, const char *subjects); /* in BUS_DEAD */

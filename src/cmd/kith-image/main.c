@@ -4,6 +4,7 @@
  *     kith-image STORE REFERENCE MOST_BYTES
  *     kith-image copy STORE REFERENCE MOST_BYTES   the same without the registry; kithd runs it for a second copy
  *     kith-image serve STORE REFERENCE MOST_BYTES  sends it to another host; without a reference it resolves tags
+ *     kith-image accept STORE MOST_BYTES         stores what a client pushes, see image/image_accept.h
  *     kith-image resolve STORE                   resolves tags for a client, see image/image_resolve.h
  *     kith-image cdi NAME...                     prints what CDI devices add to a container
  *     kith-image get URL FILE                    is run by the former for an artifact
@@ -18,18 +19,22 @@
  * One at a time fetches a reference; others wait, and find it there. What breaks off is gone on with the next time:
  * skopeo does not fetch again what the layout has.
  */
+#include "base/url.h"
 #include "daemon/transfer/program.h"
+#include "image/image_accept.h"
 #include "image/image_artifact.h"
 #include "image/image_blobs.h"
 #include "image/image_cdi.h"
 #include "image/image_fetch.h"
 #include "image/image_json.h"
 #include "image/image_layers.h"
+#include "image/image_login.h"
 #include "image/image_peers.h"
 #include "image/image_resolve.h"
 #include "image/image_source.h"
 #include "image/image_sweep.h"
 #include "image/image_zstd.h"
+#include "runtime/architecture.h"
 #include "runtime/images.h"
 #include "runtime/rundir.h"
 #include "wire/image_reference.h"
@@ -87,16 +92,18 @@ static int rename_image(const struct fetch *f, const char *to)
     return rc;
 }
 
-/* What was unpacked becomes DIGEST, unless another reference has brought that meanwhile. */
-static int settle(struct fetch *f, const struct image_config *config, const char *digest)
+/* What was unpacked becomes DIGEST, unless another reference has brought that meanwhile. Only an artifact is open to
+ * other users: an image has set-user-id programs. */
+static int settle(struct fetch *f, const struct image_config *config, const char *digest,
+                  bool boxed)
 {
     char to[PATH_MAX];
     struct buf text = {0};
     image_config_encode(&text, config);
     int rc = !rundir_path(to, f->store, digest, NULL) ||
              rundir_write(f->fresh, "config", buf_bytes(&text), /* sync= */ false) != 0 ||
-             chmod(f->fresh, 0755) != 0 || fetch_sync(f->fresh) != 0 || rename_image(f, to) != 0 ||
-             images_name(f->store, f->reference, digest) != 0;
+             (!boxed && chmod(f->fresh, 0755) != 0) || fetch_sync(f->fresh) != 0 ||
+             rename_image(f, to) != 0 || images_name(f->store, f->reference, digest) != 0;
     if (rc != 0)
         fetch_say("cannot keep %s: %s", f->what, strerror(errno));
     fetch_remove(f->fresh);
@@ -117,7 +124,7 @@ static int read_manifest(struct fetch *f, struct image_manifest *ret)
     int rc = image_json_manifest(ret, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_WRONG;
     if (rc != FETCH_DONE) {
         fetch_say("no %s: %s", f->what, buf_cstr(&why));
-    } else if (!image_json_runs_here(ret->architecture)) {
+    } else if (!architecture_runs_here(ret->architecture)) {
         fetch_say("%s is built for %s, which is not this host's CPU architecture", f->what,
                   ret->architecture);
         rc = FETCH_HOST;
@@ -195,9 +202,10 @@ static int bring(struct fetch *f)
         rc = images_name(f->store, f->reference, digest) == 0 ? FETCH_DONE : fetch_fail(f, "store");
         fetch_remove(f->fresh);
     } else if (rc == FETCH_DONE) {
-        rc = settle(f, &config, digest);
+        rc = settle(f, &config, digest, boxed);
     } else { /* what was downloaded is kept for the next try, where that makes sense */
-        fetch_remove(rc == FETCH_WRONG || is_nearly_full(f->store) ? f->fresh : f->root);
+        bool useless = rc == FETCH_WRONG || f->push != NULL || is_nearly_full(f->store);
+        fetch_remove(useless ? f->fresh : f->root);
     }
     return rc;
 }
@@ -232,7 +240,7 @@ static int fetch(struct fetch *f)
             ;
     }
     int rc = FETCH_DONE;
-    if (!images_find(&found, f->store, f->reference, &f->mem)) {
+    if (f->push != NULL || !images_find(&found, f->store, f->reference, &f->mem)) {
         rc = fetch_was_refused(f) ? fetch_refuse(f) : bring(f);
         (void)image_sweep(f->store, KEPT_SECONDS);
     }
@@ -273,6 +281,11 @@ static int serve(struct fetch *f)
     return report(rc == FETCH_DONE ? image_peers_send(f, STDIN_FILENO, to) : rc);
 }
 
+static int accept_push(struct fetch *f)
+{
+    return report(image_accept(f, PROGRAM_FD, fetch));
+}
+
 /* words: STORE REFERENCE MOST_BYTES */
 static int run(int (*action)(struct fetch *f), char **words)
 {
@@ -281,17 +294,19 @@ static int run(int (*action)(struct fetch *f), char **words)
                       .most_bytes = strtoull(words[2], NULL, 10)};
     char digest[IMAGES_DIGEST_MAX];
     bool artifact = images_artifact(f.reference, digest);
-    struct bytes pin = image_reference_digest(f.reference);
+    struct bytes plain = image_reference_plain(f.reference), pin = image_reference_digest(plain);
+    struct bytes login = bytes_str(getenv(IMAGES_LOGIN) != NULL ? getenv(IMAGES_LOGIN) : "");
     /* A whole digest would take the room of the reason in the instance's status. */
-    int shown = (int)(pin.len > 0 ? f.reference.len - IMAGES_SUM_DIGITS + 12 : f.reference.len);
-    f.what = artifact
-                 ? arena_printf(&f.mem, "artifact %s", strchr(strchr(words[1], ':') + 1, ':') + 1)
-                 : arena_printf(&f.mem, "image %.*s", shown, words[1]);
+    int shown = (int)(pin.len > 0 ? plain.len - IMAGES_SUM_DIGITS + 12 : plain.len);
+    struct bytes url =
+        url_redact(bytes_str(artifact ? strchr(strchr(words[1], ':') + 1, ':') + 1 : ""), &f.mem);
+    f.what = artifact ? arena_printf(&f.mem, "artifact " BYTES_FMT, BYTES_ARG(url))
+                      : arena_printf(&f.mem, "image %.*s", shown, arena_str(&f.mem, plain));
     f.able = artifact ? "unpack it" : "run containers";
     signal(SIGPIPE, SIG_IGN);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     umask(022);
-    int rc = action(&f);
+    int rc = image_login_use(&login, login.len > 0) ? action(&f) : fetch_fail(&f, "log in for");
     arena_deinit(&f.mem);
     return rc;
 }
@@ -316,6 +331,8 @@ int main(int argc, char **argv)
         return run(copy, argv + 2);
     if (argc == 5 && strcmp(argv[1], "serve") == 0)
         return run(serve, argv + 2);
+    if (argc == 4 && strcmp(argv[1], "accept") == 0)
+        return run(accept_push, (char *[]){argv[2], (char[]){""}, argv[3]});
     if (argc == 3 && strcmp(argv[1], "resolve") == 0) {
         signal(SIGPIPE, SIG_IGN);
         return image_resolve(argv[2], PROGRAM_FD);

@@ -10,6 +10,7 @@
  *     kith-run clean DATA                   makes room on a full disk, see runner/clean.h
  *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see runner/probe.h
  *     kith-run rsh HOST COMMAND...          is rsync's remote shell, see runner/rsh.h
+ *     kith-run address ADDRESS ...          holds a floating address, see runner/floating.h
  *     kith-run sync ARCHIVE VOLUME          copies files into a volume, see runner/volume_sync.h
  *
  * The process is its only child; whatever that starts and leaves behind is adopted (subreaper), so
@@ -20,6 +21,7 @@
  * Signals sent by hand (TERM, INT, HUP, QUIT, USR1, USR2) are passed on.
  */
 #include "base/mem.h"
+#include "base/own_user.h"
 #include "os/clock.h"
 #include "os/procfs.h"
 #include "runner/call.h"
@@ -29,8 +31,10 @@
 #include "runner/connect.h"
 #include "runner/container.h"
 #include "runner/end.h"
+#include "runner/floating.h"
 #include "runner/guard.h"
 #include "runner/hook.h"
+#include "runner/isolation.h"
 #include "runner/lease.h"
 #include "runner/measure.h"
 #include "runner/network.h"
@@ -71,6 +75,7 @@ struct run {
     struct stop_hook hook;
     struct files files;
     struct run_secrets secrets;
+    struct isolation isolation;
     struct reload reload;
     bool up;     /* the process itself runs, and not what is to run before it */
     bool called; /* what runs before it does so in the container, which stays */
@@ -272,9 +277,10 @@ static void supervise(struct run *r)
                                {.fd = r->hook.begun ? r->hook.output_fd : -1, .events = POLLIN},
                                {.fd = r->reload.output_fd, .events = POLLIN},
                                {.fd = r->lease.fd, .events = POLLIN},
-                               {.fd = r->memory_fd, .events = POLLIN}};
+                               {.fd = r->memory_fd, .events = POLLIN},
+                               {.fd = r->isolation.fd, .events = POLLPRI}};
         kith_time at_us = kith_time_min(end_time(&r->end), hook_time(&r->hook));
-        poll(fds, 6, wait_ms(kith_time_min(at_us, reload_time(&r->reload))));
+        poll(fds, sizeof fds / sizeof *fds, wait_ms(kith_time_min(at_us, reload_time(&r->reload))));
         if (fds[0].revents != 0)
             on_signals(r);
         if (fds[1].revents != 0)
@@ -287,6 +293,8 @@ static void supervise(struct run *r)
             on_lease(r);
         if (fds[5].revents != 0 && confine_heard(&r->confined, r->memory_fd))
             end_signal(&r->end, SIGKILL, END_BY_KITHD);
+        if (fds[6].revents != 0)
+            isolation_renew(&r->isolation);
     }
     while (r->output_fd >= 0 && copy_output(r, &r->output_fd))
         ;
@@ -373,6 +381,7 @@ static int get_artifact(struct run *r, char *why, size_t why_size)
         return 0;
     order.store = arena_printf(&r->mem, "%s/../../images", r->dir); /* DATA/run/INSTANCE */
     write_state(r); /* for a kithd that starts meanwhile */
+    fetch_confine(&r->intent);
     return fetch_image(&found, &order, &r->mem, why, why_size);
 }
 
@@ -393,7 +402,11 @@ static int prepare(struct run *r, char *why, size_t why_size)
         snprintf(why, why_size, "cannot start kith-guard: %s", strerror(errno));
         return CHILD_HOST;
     }
-    int rc = secrets_begin(&r->secrets, &r->intent, &r->mem, why, why_size);
+    if (geteuid() != 0 && own_user_parse(r->intent.user) >= OWN_USER_FIRST)
+        note(r, "warning", "it runs as the daemon's user, because only root can give it its own");
+    int rc = isolation_begin(&r->isolation, &r->intent, r->dir, why, why_size);
+    if (rc == 0)
+        rc = secrets_begin(&r->secrets, &r->intent, &r->mem, why, why_size);
     if (rc != 0)
         return rc;
     if (r->intent.limits.numa_nodes > 0 && numa_hold(r->intent.limits.numa_nodes) != 0) {
@@ -431,7 +444,7 @@ static int run(const char *dir)
 {
     static struct run r; /* not on the stack: most of its pages are never touched */
     r.dir = dir;
-    r.signal_fd = r.output_fd = r.memory_fd = r.lease.fd = r.reload.output_fd = -1;
+    r.signal_fd = r.output_fd = r.memory_fd = r.lease.fd = r.reload.output_fd = r.isolation.fd = -1;
     r.files.dir = dir;
     r.box.files = &r.files;
     r.box.secrets = &r.secrets;
@@ -467,6 +480,7 @@ static int run(const char *dir)
         rc = write_exit(&r);
     outlog_close(r.log);
     files_end(&r.files);
+    isolation_end(&r.isolation);
     arena_deinit(&r.mem);
     return rc != 0;
 }
@@ -474,6 +488,7 @@ static int run(const char *dir)
 int main(int argc, char **argv)
 {
     (void)prctl(PR_SET_NAME, "kith-run", 0, 0, 0); /* "exe", after a change of its program */
+    fetch_locate();
     if (argc >= 7 && strcmp(argv[1], "join") == 0)
         return confine_join_unified(argv[2]) != 0 ? 127 : check_run(argv[4], argv[5], argv + 6);
     if (argc >= 5 && strcmp(argv[1], "check") == 0)
@@ -490,6 +505,8 @@ int main(int argc, char **argv)
         return probe_run(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "sync") == 0)
         return volume_sync_run(argv[2], argv[3]);
+    if (argc == 6 && strcmp(argv[1], "address") == 0)
+        return floating_run(argv + 2);
     if (argc >= 3 && strcmp(argv[1], "rsh") == 0)
         return rsh_run(argv + 2);
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {

@@ -6,8 +6,9 @@
 #include <string.h>
 
 const struct flag args_flags[FLAG_COUNT] = {
-    [FLAG_ADDR] = {"addr", 'a', FLAG_TEXT, "ADDR",
-                   "HOST[:PORT] or a daemon's socket; else $KITH_ADDR, else /run/kith/kithd.sock"},
+    [FLAG_ADDR] =
+        {"addr", 'a', FLAG_TEXT, "ADDR",
+         "HOST[:PORT], ssh://HOST or a socket; else $KITH_ADDR, the context, /run/kith/kithd.sock"},
     [FLAG_OUTPUT] = {"output", 'o', FLAG_FORMAT, "FORMAT", "table, wide, json or yaml"},
     [FLAG_HELP] = {"help", 'h', FLAG_SWITCH, NULL, "this text, or a verb's"},
     [FLAG_VERSION] = {"version", 0, FLAG_SWITCH, NULL, "print the version"},
@@ -16,6 +17,10 @@ const struct flag args_flags[FLAG_COUNT] = {
                   "key file for -a; else operator.key in the operator's folder"},
     [FLAG_DIR] = {"dir", 0, FLAG_TEXT, "DIR",
                   "the operator's folder; else $KITH_DIR, else ~/.config/kith"},
+    [FLAG_CONTEXT] = {"context", 0, FLAG_TEXT, "NAME",
+                      "a named cluster; else $KITH_CONTEXT, else that of `kith context use`"},
+    [FLAG_PACKAGE] = {"package", 0, FLAG_LIST, "PATH",
+                      "a kith_*.deb, or a directory with some; may be repeated"},
     [FLAG_TIMEOUT] = {"timeout", 0, FLAG_DURATION, "TIME",
                       "how long to wait, such as 500ms or 2m; else 5s"},
     [FLAG_ALL] = {"all", 0, FLAG_SWITCH, NULL,
@@ -31,8 +36,9 @@ const struct flag args_flags[FLAG_COUNT] = {
                    "until all of it is healthy; converged: until every live member knows it"},
     [FLAG_ACK] = {"ack", 0, FLAG_TEXT, "N|majority|all",
                   "until it is on so many peers' disks; else on this peer's"},
-    [FLAG_BIND] = {"bind", 0, FLAG_TEXT, "ADDR",
-                   "of this host, where the others reach it; else found by itself"},
+    [FLAG_BIND] =
+        {"bind", 0, FLAG_TEXT, "ADDR",
+         "where the other hosts reach this one; with USER@HOST: CIDR ranges or addresses"},
     [FLAG_CASCADE] = {"cascade", 0, FLAG_SWITCH, NULL, "also what needs it, that first"},
     [FLAG_PURGE] = {"purge", 0, FLAG_SWITCH, NULL, "also remove its data, on all hosts, for good"},
     [FLAG_EXPECT] =
@@ -64,6 +70,31 @@ const struct flag args_flags[FLAG_COUNT] = {
         {"empty", 0, FLAG_SWITCH, NULL,
          "go on with empty data: their host is lost, or Docker's volumes are not wanted"},
     [FLAG_HOST] = {"host", 0, FLAG_TEXT, "HOST", "the host that stores it; default: Kith chooses"},
+    [FLAG_HOSTS] = {"hosts", 0, FLAG_LIST, "HOSTS",
+                    "all, none, host names or TAG=VALUE, separated by commas"},
+    [FLAG_TRUSTED_PROXIES] = {"trusted-proxies", 0, FLAG_LIST, "RANGES",
+                              "addresses and CIDR ranges, separated by commas, or none"},
+    [FLAG_HTTP_PORT] = {"http-port", 0, FLAG_NUMBER, "PORT", "the port for HTTP; default: 80"},
+    [FLAG_INTERFACE] = {"interface", 0, FLAG_TEXT, "NAME",
+                        "the network interface; by default the one with a route to the address"},
+    [FLAG_HOOK] = {"hook", 0, FLAG_TEXT, "PROGRAM",
+                   "runs on the new holder, to route the address there by the provider's API"},
+    [FLAG_SECRET] = {"secret", 0, FLAG_LIST, "VARIABLE=NAME",
+                     "a secret for the hook or the DNS provider; may be repeated"},
+    [FLAG_ACCEPT_TERMS] = {"accept-terms", 0, FLAG_SWITCH, NULL,
+                           "you accept the CA's terms of service"},
+    [FLAG_CA] = {"ca", 0, FLAG_TEXT, "URL", "the CA's ACME directory; default: Let's Encrypt"},
+    [FLAG_CA_CERT] = {"ca-cert", 0, FLAG_TEXT, "FILE",
+                      "the root certificate of a private CA's URL, in PEM"},
+    [FLAG_ENV] = {"env", 0, FLAG_LIST, "VARIABLE=VALUE",
+                  "a variable that is not a secret; may be repeated"},
+    [FLAG_ZONE] = {"zone", 0, FLAG_LIST, "DOMAIN",
+                   "names in it use the DNS challenge too; may be repeated"},
+    [FLAG_RESOLVER] = {"resolver", 0, FLAG_LIST, "ADDR:PORT",
+                       "a resolver that sees the public zone; default: the host's"},
+    [FLAG_NO_DNS_CHECK] = {"no-dns-check", 0, FLAG_SWITCH, NULL,
+                           "do not wait until the zone's name servers have the record"},
+    [FLAG_HTTPS_PORT] = {"https-port", 0, FLAG_NUMBER, "PORT", "the port for HTTPS; default: 443"},
     [FLAG_FROM_DOCKER] = {"from-docker", 0, FLAG_SWITCH, NULL,
                           "the source is a volume of the local Docker"},
     [FLAG_APPLY] = {"apply", 0, FLAG_SWITCH, NULL,
@@ -94,7 +125,8 @@ const struct flag args_flags[FLAG_COUNT] = {
          "what the other cluster may find; shop-* is all that begins so; may be repeated"},
     [FLAG_GATEWAY] = {"gateway", 0, FLAG_LIST, "ADDR",
                       "where the other cluster reaches this one, HOST[:PORT]; may be repeated"},
-    [FLAG_AS] = {"as", 0, FLAG_TEXT, "NAME", "what the other cluster is to be called here"},
+    [FLAG_AS] = {"as", 0, FLAG_TEXT, "NAME",
+                 "the name that the other cluster, or the image, gets here"},
     [FLAG_SERVICES] =
         {"services", 0, FLAG_LIST, "SERVICE",
          "what the other cluster stands by for; shop-* is all that begins so; may be repeated"},
@@ -140,6 +172,14 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_REMOVE_ORPHANS] = {"remove-orphans", 0, FLAG_SWITCH, NULL,
                              "remove services that are no longer in the file"},
     [FLAG_PULL] = {"pull", 0, FLAG_SWITCH, NULL, "resolve the tags of all images again"},
+    [FLAG_BUILD] = {"build", 0, FLAG_SWITCH, NULL, "build even if pull_policy says to pull"},
+    [FLAG_NO_BUILD] = {"no-build", 0, FLAG_SWITCH, NULL,
+                       "build nothing, and use the images that were pushed last"},
+    [FLAG_BUILDER] = {"builder", 0, FLAG_TEXT, "NAME",
+                      "docker, podman or buildah; default: $KITH_BUILDER, or the first that works"},
+    [FLAG_SERVICE] = {"service", 0, FLAG_TEXT, "SERVICE",
+                      "only this service, which is in no stack, gets the image"},
+    [FLAG_UNTAG] = {"untag", 0, FLAG_SWITCH, NULL, "remove the pushed tag instead"},
     [FLAG_IMPORT_VOLUMES] = {"import-volumes", 0, FLAG_SWITCH, NULL,
                              "copy the project's volumes from the local Docker"},
     [FLAG_SYNC] = {"sync", 0, FLAG_LIST, "PATH",
@@ -315,6 +355,13 @@ static bool is_alone(int id, const char *next)
                                         units_whole(bytes_str(next), &n) != 0));
 }
 
+static bool is_flag(const char *word)
+{
+    if (strncmp(word, "--", 2) == 0)
+        return find_name(bytes_of(word + 2, strcspn(word + 2, "="))) >= 0;
+    return word[0] == '-' && word[1] && !word[2] && find_letter(word[1]) >= 0;
+}
+
 /* The flag at argv[*at] with its value, which may be the next argument. */
 static int take_flag(struct args *a, int id, const char *attached, int argc, char **argv, int *at,
                      struct buf *why)
@@ -342,6 +389,11 @@ static int take_flag(struct args *a, int id, const char *attached, int argc, cha
     }
     if (!attached && *at + 1 == argc) {
         buf_printf(why, "--%s wants %s after it", f->name, f->value);
+        return ARGS_BAD;
+    }
+    if (!attached && is_flag(argv[*at + 1])) {
+        buf_printf(why, "--%s needs %s, but the flag %s follows it; for that value, write --%s=%s",
+                   f->name, f->value, argv[*at + 1], f->name, argv[*at + 1]);
         return ARGS_BAD;
     }
     return take(a, (enum flag_id)id, attached ? attached : argv[++*at], why);
@@ -411,4 +463,14 @@ int args_parse(struct args *ret, int argc, char **argv, struct buf *why)
             r = take_word(ret, arg, why);
     }
     return r;
+}
+
+bool args_pair(struct bytes text, struct pair *ret)
+{
+    const uint8_t *equals = memchr(text.data, '=', text.len);
+    size_t at = equals ? (size_t)(equals - text.data) : 0;
+
+    if (at)
+        *ret = (struct pair){bytes_of(text.data, at), bytes_of(equals + 1, text.len - at - 1)};
+    return at && ret->value.len;
 }

@@ -18,6 +18,7 @@ enum flag_id {
     FLAG_INSECURE,
     FLAG_KEY,
     FLAG_DIR,
+    FLAG_CONTEXT,
     FLAG_TIMEOUT,
     FLAG_ALL,
     FLAG_FOLLOW,
@@ -53,9 +54,24 @@ enum flag_id {
     FLAG_ACK,
     FLAG_REMOVE,
     FLAG_BIND,
+    FLAG_PACKAGE,
     FLAG_EMPTY,
     FLAG_HOST,
     FLAG_FROM_DOCKER,
+    FLAG_HOSTS,
+    FLAG_TRUSTED_PROXIES,
+    FLAG_HTTP_PORT,
+    FLAG_HTTPS_PORT,
+    FLAG_INTERFACE,
+    FLAG_HOOK,
+    FLAG_SECRET,
+    FLAG_ACCEPT_TERMS,
+    FLAG_CA,
+    FLAG_CA_CERT,
+    FLAG_ENV,
+    FLAG_ZONE,
+    FLAG_RESOLVER,
+    FLAG_NO_DNS_CHECK,
     FLAG_LOSE,
     FLAG_APPLY,
     FLAG_FILE,
@@ -81,6 +97,11 @@ enum flag_id {
     FLAG_ADOPT,
     FLAG_REMOVE_ORPHANS,
     FLAG_PULL,
+    FLAG_BUILD,
+    FLAG_NO_BUILD,
+    FLAG_BUILDER,
+    FLAG_SERVICE,
+    FLAG_UNTAG,
     FLAG_DETACH,
     FLAG_IMPORT_VOLUMES,
     FLAG_SYNC,
@@ -108,7 +129,8 @@ _Static_assert(FLAG_COUNT <= 128, "each flag is a bit of a flag_set");
 /* These every verb takes. */
 #define FLAGS_EVERYWHERE                                                                           \
     (FLAG_BIT(FLAG_ADDR) | FLAG_BIT(FLAG_OUTPUT) | FLAG_BIT(FLAG_HELP) | FLAG_BIT(FLAG_VERSION) |  \
-     FLAG_BIT(FLAG_INSECURE) | FLAG_BIT(FLAG_KEY) | FLAG_BIT(FLAG_DIR) | FLAG_BIT(FLAG_TIMEOUT))
+     FLAG_BIT(FLAG_INSECURE) | FLAG_BIT(FLAG_KEY) | FLAG_BIT(FLAG_DIR) | FLAG_BIT(FLAG_CONTEXT) |  \
+     FLAG_BIT(FLAG_TIMEOUT))
 
 /* A FLAG_CHOICE may stand alone; then it is the first of its words. */
 enum flag_type {
@@ -152,6 +174,9 @@ bool args_has(const struct args *a, enum flag_id id);
  * there are more than `most`. */
 bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t most,
                 const struct bytes **ret, uint32_t *ret_n, struct arena *mem);
+
+/* Splits KEY=VALUE. False: either is empty. */
+bool args_pair(struct bytes text, struct pair *ret);
 
 /* "--NAME VALUE" as help shows it, with the letter in front if there is one. */
 void args_flag_text(struct buf *out, enum flag_id id);

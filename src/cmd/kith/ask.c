@@ -4,8 +4,7 @@
 
 #include "client/client_seen.h"
 #include "cmd/kith/compat_0_1.h"
-#include "cmd/kith/folder.h"
-#include "cmd/kith/login/login.h"
+#include "cmd/kith/connect.h"
 #include "cmd/kith/short_names.h"
 #include "spec/units.h"
 #include "store/identity.h"
@@ -60,37 +59,27 @@ int ask_timeout_ms(const struct kith *k, int otherwise_ms)
 
 static enum kith_client_result dial(struct kith *k, int timeout_ms)
 {
-    struct buf key = {0}, token = {0};
-    enum kith_client_result r;
-
+    if (k->is_broken)
+        ask_hang_up(k);
     if (k->client)
         return KITH_CLIENT_OK;
-    bool found = !args_has(&k->args, FLAG_INSECURE) && folder_read_key(k, &key);
-
-    k->client = kith_client_open(
-        &(struct kith_client_options){
-            .address = k->args.text[FLAG_ADDR],
-            .key = found ? buf_cstr(&key) : NULL,
-            .insecure = args_has(&k->args, FLAG_INSECURE),
-            .timeout_ms = timeout_ms,
-            .token = login_read_token(k, &token) ? buf_cstr(&token) : NULL,
-        },
-        &r);
+    enum kith_client_result r = connect_any(k, timeout_ms);
     struct ulid trace = traceparent_id(bytes_str(ask_trace().s));
 
     client_trace(k->client, &trace);
-    keys_wipe(key.data, key.len);
-    keys_wipe(token.data, token.len);
-    buf_deinit(&key);
-    buf_deinit(&token);
     return r;
 }
 
 void ask_hang_up(struct kith *k)
 {
-    if (k->client)
-        kith_client_close(k->client);
-    k->client = NULL;
+    connect_close(k);
+    k->is_broken = false;
+}
+
+static struct ask unanswered(struct kith *k, enum kith_client_result r)
+{
+    k->is_broken = r == KITH_CLIENT_UNREACHABLE && connect_is_indirect(k);
+    return (struct ask){.result = r};
 }
 
 static struct ask decode(struct kith *k, const struct kith_answer *answer)
@@ -115,13 +104,13 @@ struct ask ask_once(struct kith *k, enum wire_kind kind, const void *request, in
     enum kith_client_result r = dial(k, timeout_ms);
 
     if (r)
-        return (struct ask){.result = r};
+        return unanswered(k, r);
     wire_encode(&payload, frame_kind(kind)->type, request);
     r = kith_client_request(k->client, (uint16_t)kind, payload.data, payload.len, timeout_ms,
                             &answer);
     buf_deinit(&payload);
     if (r)
-        return (struct ask){.result = r};
+        return unanswered(k, r);
     return decode(k, &answer);
 }
 
@@ -143,7 +132,7 @@ struct ask ask_next(struct kith *k, kith_time until_us)
     enum kith_client_result r = kith_client_next(k->client, timeout_ms, &answer);
 
     if (r)
-        return (struct ask){.result = r};
+        return unanswered(k, r);
     return decode(k, &answer);
 }
 
@@ -171,7 +160,7 @@ int ask_ack(const struct kith *k, struct ack *ret)
     return KITH_DONE;
 }
 
-static bool worth_again(const struct ask *a)
+bool ask_is_busy(const struct ask *a)
 {
     const struct failed *f = a->answer;
 
@@ -228,7 +217,7 @@ const void *ask_long(struct kith *k, enum wire_kind kind, const void *request,
             kith_failed("hosts with an earlier version of Kith %s: upgrade them first", wrong);
         return NULL;
     }
-    while (a = ask_once(k, kind, request, timeout_ms), worth_again(&a) && ask_now() < deadline_us)
+    while (a = ask_once(k, kind, request, timeout_ms), ask_is_busy(&a) && ask_now() < deadline_us)
         ask_pause();
     *ret_status = KITH_DONE;
     k->has_changed |= a.result == KITH_CLIENT_OK && a.kind == WIRE_CHANGED;

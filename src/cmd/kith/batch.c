@@ -35,7 +35,7 @@ static const struct command_info *look(struct kith *k, const struct ulid *id, in
 
 static int not_in_time(const struct ulid *id)
 {
-    return kith_failed("not so in time; it goes on, and `kith commands %s` says how far it is",
+    return kith_failed("timed out, but the command continues: `kith commands %s` shows its state",
                        ulid_text(id).s);
 }
 

@@ -47,7 +47,7 @@ static int change(struct kith *k, struct change request)
 
     status = wait_for_services(k, &wait, deadline_us);
     if (status == KITH_DONE)
-        kith_tell("it is so");
+        kith_tell("completed");
     return status;
 }
 
@@ -114,7 +114,7 @@ static int change_all(struct kith *k, struct change request)
     int status = wait_for_services(k, &wait, deadline_us);
 
     if (status == KITH_DONE)
-        kith_tell("it is so");
+        kith_tell("completed");
     return status == KITH_DONE ? worst : status;
 }
 
@@ -128,7 +128,7 @@ static int ask_change(struct kith *k, struct change request)
         return status;
     status = wait_for_command(k, &request.id, deadline_us);
     if (status == KITH_DONE)
-        kith_tell("it is so");
+        kith_tell("completed");
     else if (request.kind == COMMAND_KIND_DRAIN)
         wait_name_instances(k, request.node);
     return status;
@@ -175,7 +175,22 @@ int kith_restart(struct kith *k)
 
 int kith_rollback(struct kith *k)
 {
-    return change(k, (struct change){.kind = COMMAND_KIND_ROLLBACK});
+    struct change request = {.kind = COMMAND_KIND_ROLLBACK};
+    const char *version = kith_word(k, 1);
+    int status;
+
+    if (!version)
+        return change(k, request);
+    if (ulid_parse(&request.version, bytes_str(version)) != 0 || ulid_is_zero(&request.version))
+        return kith_usage(k, "VERSION is an id that `kith rollout %s` lists", kith_word(k, 0));
+    const struct rollout *rollout =
+        ask(k, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str(kith_word(k, 0))}, WIRE_ROLLOUT,
+            &status);
+
+    if (rollout && !rollout->by_version)
+        return kith_failed(
+            "this host runs a release that can only go one version back: upgrade it");
+    return rollout ? change(k, request) : status;
 }
 
 int kith_rm(struct kith *k)

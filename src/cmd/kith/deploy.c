@@ -1,6 +1,7 @@
-/* `kith deploy`: load and translate the project, resolve its images, print the plan, apply it, and wait. */
+/* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/compose.h"
+#include "cmd/kith/deploy_images.h"
 #include "cmd/kith/deploy_wait.h"
 #include "cmd/kith/digests.h"
 #include "cmd/kith/docker_volumes.h"
@@ -9,6 +10,7 @@
 #include "cmd/kith/upload.h"
 #include "compose/deployment.h"
 #include "compose/origin.h"
+#include "wire/ingress_names.h"
 #include "wire/text.h"
 
 #define NOT_DEPLOYED "nothing was deployed"
@@ -19,6 +21,7 @@ struct deploying {
     struct compose_project project;
     struct translate_options options;
     struct translated services;
+    struct deploy_images images;
     struct get_plan request;
 };
 
@@ -27,7 +30,12 @@ static int load(struct kith *k, struct deploying *d)
 {
     struct compose_options options = compose_options_of(k, &d->mem);
 
+    if (args_has(&k->args, FLAG_BUILD) && args_has(&k->args, FLAG_NO_BUILD))
+        return kith_usage(k, "--build and --no-build exclude each other");
     d->options = compose_translate_options_of(k);
+    d->options.building = args_has(&k->args, FLAG_BUILD)      ? BUILDING_ALWAYS
+                          : args_has(&k->args, FLAG_NO_BUILD) ? BUILDING_NEVER
+                                                              : BUILDING_BY_POLICY;
     if (compose_load(&d->project, &d->c, &options))
         (void)compose_translate(&d->services, &d->c, &d->project, &d->options);
     return compose_report(&d->c, NOT_DEPLOYED);
@@ -60,6 +68,8 @@ static int prepare(struct kith *k, struct deploying *d)
     struct compose_resolver resolver = {.run = digests_resolve,
                                         .arg = &(struct digests_for){k, bytes_str(d->project.name)},
                                         .deployed = found->stacks_n ? found->stacks : NULL,
+                                        .pushed = d->images.pushed,
+                                        .now_ms = ask_wall_ms(),
                                         .pull = args_has(&k->args, FLAG_PULL)};
 
     (void)compose_resolve(&d->services, &d->c, &d->project, &d->options, &resolver);
@@ -110,7 +120,18 @@ static int show_plan(struct kith *k, const struct deploying *d)
     return status;
 }
 
-static int commit(struct kith *k, const struct deploying *d)
+static void tell_ingress_names(const struct service_spec *specs, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        for (uint32_t k = 0; k < ingress_names_count(&specs[i].mesh); k++)
+            kith_tell(BYTES_FMT " has the ingress name " BYTES_FMT
+                                "; `kith certs` shows whether it resolves and has a certificate",
+                      BYTES_ARG(specs[i].stack.service),
+                      BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host));
+    }
+}
+
+static int commit(struct kith *k, struct deploying *d)
 {
     struct apply request = {.id = ask_fresh_id(),
                             .specs = d->services.specs,
@@ -119,15 +140,21 @@ static int commit(struct kith *k, const struct deploying *d)
     int status = ask_ack(k, &request.ack);
 
     if (status == KITH_DONE)
+        status = deploy_images_push(k, &d->images);
+    if (status == KITH_DONE)
         status = upload_finish(k);
     if (status == KITH_DONE)
         status = upload_sync(k);
+    d->images.work.interrupted = NULL; /* from here on, the deploy goes on without this process */
     if (status || !ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_tell("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
-    return deploy_wait(k, d->request.deployment.stack, request.specs, request.specs_n);
+    status = deploy_wait(k, d->request.deployment.stack, request.specs, request.specs_n);
+    if (status == KITH_DONE)
+        tell_ingress_names(request.specs, request.specs_n);
+    return status;
 }
 
 int kith_deploy(struct kith *k)
@@ -136,6 +163,8 @@ int kith_deploy(struct kith *k)
     int status = load(k, &d);
 
     if (status == KITH_DONE)
+        status = deploy_images_build(k, &d.images, bytes_str(d.project.name), &d.services);
+    if (status == KITH_DONE)
         status = prepare(k, &d);
     if (status == KITH_DONE)
         status = show_plan(k, &d);
@@ -143,6 +172,7 @@ int kith_deploy(struct kith *k)
         status = docker_volumes_settle(k, d.services.specs, d.services.count);
     if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
         status = commit(k, &d);
+    image_work_deinit(&d.images.work);
     arena_deinit(&d.mem);
     return status;
 }

@@ -5,6 +5,7 @@
 #include "cmd/kith/stacks.h"
 
 #include <ctype.h>
+#include <string.h>
 #include <unistd.h>
 
 #define TIMEOUT_MS 600000 /* first pulls of large images take minutes */
@@ -17,8 +18,8 @@
 #define BLOCKED_US (10 * KITH_SEC)
 
 struct watched {
-    struct buf line;      /* the last one that was printed */
-    struct ulid instance; /* and how often it had exited when it was first seen */
+    struct buf stage, steps; /* what was printed: see report() */
+    struct ulid instance;    /* and how often it had exited when it was first seen */
     uint32_t exits;
     uint32_t ready;
     kith_time seen_us,
@@ -31,29 +32,29 @@ struct waiting {
     uint32_t count;
 };
 
-/* Counters and countdowns alone are no news. */
-static bool is_news(struct bytes a, struct bytes b)
-{
-    for (size_t i = 0, j = 0;; i++, j++) {
-        while (i < a.len && isdigit(a.data[i]))
-            i++;
-        while (j < b.len && isdigit(b.data[j]))
-            j++;
-        if (i == a.len || j == b.len || a.data[i] != b.data[j])
-            return i != a.len || j != b.len;
-    }
-}
-
+/* Prints each step once for each state and number of ready replicas. A step that differs only in its digits is a
+ * countdown, or the next round of a crash loop. */
 static void report(struct watched *w, const struct stack_service *s)
 {
-    struct buf line = {0};
+    struct buf stage = {0}, step = {0};
 
-    buf_printf(&line, BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(s->state), s->waits.len ? ": " : "",
-               BYTES_ARG(s->waits));
-    if (is_news(buf_bytes(&line), buf_bytes(&w->line)))
-        kith_tell(BYTES_FMT " %u/%u %s", BYTES_ARG(s->name), s->ready, s->wanted, buf_cstr(&line));
-    buf_deinit(&w->line);
-    w->line = line;
+    buf_printf(&stage, "%u/%u " BYTES_FMT, s->ready, s->wanted, BYTES_ARG(s->state));
+    if (!bytes_equal(buf_bytes(&stage), buf_bytes(&w->stage)))
+        buf_reset(&w->steps);
+    buf_byte(&step, '\n');
+    for (size_t i = 0; i < s->waits.len; i++) {
+        if (!isdigit(s->waits.data[i]))
+            buf_byte(&step, s->waits.data[i]);
+    }
+    buf_byte(&step, '\n');
+    if (!strstr(buf_cstr(&w->steps), buf_cstr(&step))) {
+        kith_tell(BYTES_FMT " %s%s" BYTES_FMT, BYTES_ARG(s->name), buf_cstr(&stage),
+                  s->waits.len ? ": " : "", BYTES_ARG(s->waits));
+        buf_append(&w->steps, step.data, step.len);
+    }
+    buf_deinit(&w->stage);
+    buf_deinit(&step);
+    w->stage = stage;
 }
 
 static bool is_crash_looping(struct watched *w, const struct stack_service *s)
@@ -174,8 +175,10 @@ int deploy_wait(struct kith *k, struct bytes stack, const struct service_spec *s
     struct waiting w = {specs, arena_array(&mem, count, sizeof(*w.watched)), count};
     int status = poll_until_settled(k, &w, stack);
 
-    for (uint32_t i = 0; i < count; i++)
-        buf_deinit(&w.watched[i].line);
+    for (uint32_t i = 0; i < count; i++) {
+        buf_deinit(&w.watched[i].stage);
+        buf_deinit(&w.watched[i].steps);
+    }
     arena_deinit(&mem);
     return status;
 }

@@ -4,6 +4,7 @@
 #include "compose/deployment.h"
 #include "image/image_inspect.h"
 #include "wire/gen/image.h"
+#include "wire/gen/push.h"
 #include "wire/image_reference.h"
 
 #define APPLY_TIMEOUT_S 20
@@ -125,6 +126,39 @@ static bool keep_digest(struct kith *k, struct service_spec *spec, struct arena 
     return in_stack || !image_reference_digest(next->image).len;
 }
 
+/* Gives it the pushed image that it names. Returns whether no registry is to be asked. That also holds once the host
+ * has not answered (*may_ask): a registry may have another image of that name, and the host looks it up again. */
+static bool use_pushed(struct kith *k, struct service_spec *spec, bool *may_ask, struct arena *mem)
+{
+    struct container_spec *next = &spec->container;
+    struct get_pushed request = {
+        .names = &next->image, .names_n = 1, .stack = spec->stack.name, .service = spec->name};
+
+    if (!image_reference_pushed((struct image_owner){.kind = IMAGE_OWNER_CLUSTER}, next->image, mem)
+             .len)
+        return false;
+    if (!*may_ask)
+        return true;
+    struct ask a = ask_once(k, WIRE_GET_PUSHED, &request, ASK_TIMEOUT_MS);
+    const struct pushed_images *found =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_PUSHED_IMAGES ? a.answer : NULL;
+
+    *may_ask = a.result == KITH_CLIENT_OK && !ask_is_busy(&a);
+    if (!*may_ask) {
+        kith_tell(
+            "warning: the host did not resolve the images: it is busy, or runs an earlier release. Each host "
+            "resolves a new tag of a registry, so replicas may run different images");
+        return true;
+    }
+    if (!found || !found->images_n || !found->images->facts.digest.len)
+        return image_reference_is_pushed(next->image); /* which no registry has either */
+    next->image = arena_bytes(mem, found->images->facts.pushed);
+    next->digest = arena_bytes(mem, found->images->facts.digest);
+    image_reference_set_platforms(next, found->images->facts.platforms,
+                                  found->images->facts.platforms_n, mem);
+    return true;
+}
+
 /* The entry of this reference, which is added if it is new. */
 static struct image_facts *entry_of(struct image_facts *images, uint32_t *count,
                                     struct bytes reference)
@@ -161,8 +195,13 @@ static void pin_all(struct kith *k, struct service_spec **specs, uint32_t specs_
         kith_tell("warning: %seach host resolves the tag, so replicas may run different images",
                   buf_cstr(&why));
     buf_deinit(&why);
-    for (uint32_t i = 0; i < specs_n; i++)
-        specs[i]->container.digest = entry_of(images, &count, specs[i]->container.image)->digest;
+    for (uint32_t i = 0; i < specs_n; i++) {
+        const struct image_facts *image = entry_of(images, &count, specs[i]->container.image);
+
+        specs[i]->container.digest = image->digest;
+        image_reference_set_platforms(&specs[i]->container, image->platforms, image->platforms_n,
+                                      mem);
+    }
 }
 
 void digests_pin(struct kith *k, struct service_file *file, struct arena *mem)
@@ -170,6 +209,7 @@ void digests_pin(struct kith *k, struct service_file *file, struct arena *mem)
     struct service_spec *specs = arena_array(mem, file->count, sizeof(*specs));
     struct service_spec **groups[2]; /* by whether they are in a stack */
     uint32_t counts[2] = {0, 0};
+    bool may_ask = true;
 
     for (int g = 0; g < 2; g++)
         groups[g] = arena_array(mem, file->count, sizeof(struct service_spec *));
@@ -177,7 +217,12 @@ void digests_pin(struct kith *k, struct service_file *file, struct arena *mem)
         bool in_stack = file->specs[i].stack.name.len > 0;
 
         specs[i] = file->specs[i];
-        if (keep_digest(k, &specs[i], mem))
+        bool resolves = keep_digest(k, &specs[i], mem);
+        bool kept = specs[i].container.digest.len && !file->specs[i].container.digest.len;
+
+        if ((resolves || kept) && use_pushed(k, &specs[i], &may_ask, mem))
+            continue;
+        if (resolves && !image_reference_is_pushed(specs[i].container.image))
             groups[in_stack][counts[in_stack]++] = &specs[i];
     }
     for (int g = 0; g < 2; g++) {

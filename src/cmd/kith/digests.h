@@ -15,8 +15,9 @@ bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, stru
                      struct buf *why);
 
 /*
- * Gives each container of a service file the digest that its service has for the same image, or else the registry's.
- * If no host can read the tag, it warns, and each host resolves the tag when it pulls. New data lie in mem.
+ * Gives each container of a service file the pushed image that it names, else the digest that its service has for the
+ * same image, or else the registry's.
+ * If no host can read the tag, it warns, and each host resolves the tag when it pulls. New data are in mem.
  *
  * Outside a stack, what earlier releases did still holds: only the hosts read the registry, a service that runs an
  * unpinned tag is not restarted to pin it, and a layout is not pinned.

@@ -5,21 +5,68 @@
 #include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-bool folder_path(const struct kith *k, struct buf *out, const char *file)
+#define NO_HOME "there is no home directory: name the operator's directory with --dir or KITH_DIR"
+
+const char *folder_base(const struct kith *k, struct arena *mem)
 {
     const char *dir = k->args.text[FLAG_DIR] ? k->args.text[FLAG_DIR] : getenv("KITH_DIR");
     const char *config = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
 
     if (dir && *dir)
+        return dir;
+    if (config && *config)
+        return arena_printf(mem, "%s/kith", config);
+    return home && *home ? arena_printf(mem, "%s/.config/kith", home) : NULL;
+}
+
+bool folder_path(const struct kith *k, struct buf *out, const char *file)
+{
+    struct arena mem = {0};
+    const char *dir = k->context.name ? k->context.directory : folder_base(k, &mem);
+    bool found = dir != NULL;
+
+    if (found)
         buf_printf(out, "%s/%s", dir, file);
-    else if (config && *config)
-        buf_printf(out, "%s/kith/%s", config, file);
-    else if (home && *home)
-        buf_printf(out, "%s/.config/kith/%s", home, file);
-    else
-        return false;
-    return true;
+    arena_deinit(&mem);
+    return found;
+}
+
+int folder_load_context(struct kith *k, const char *name, struct kith_context *ret, bool may_be_new)
+{
+    const char *base = folder_base(k, &k->mem);
+
+    if (!base)
+        return kith_failed(NO_HOME);
+    if (!contexts_name_ok(name))
+        return kith_failed(
+            "'%s' cannot name a context: use lower-case letters, digits and hyphens, and not '" CONTEXTS_LOCAL
+            "'",
+            name);
+    int r = contexts_load(ret, base, name);
+
+    if (r < 0)
+        return kith_failed("cannot read %s/hosts: %s", ret->directory, strerror(-r));
+    if (r == FILE_TOO_LONG)
+        return kith_failed("%s/hosts is too long: list at most %d hosts", ret->directory,
+                           CONTEXTS_HOSTS_MAX);
+    if (!ret->hosts_n && !may_be_new)
+        return kith_failed(
+            "there is no context %s: see `kith context ls`, and choose one with `kith context use`",
+            name);
+    return KITH_DONE;
+}
+
+int folder_use_context(struct kith *k, const char *name)
+{
+    const char *base = folder_base(k, &k->mem);
+
+    if (!base)
+        return kith_failed(NO_HOME);
+    int r = contexts_use(base, name, &k->mem);
+
+    return r ? kith_failed("cannot write to %s: %s", base, strerror(-r)) : KITH_DONE;
 }
 
 bool folder_read_key(const struct kith *k, struct buf *ret)
@@ -34,6 +81,11 @@ bool folder_read_key(const struct kith *k, struct buf *ret)
     found = found && file_read(ret, buf_cstr(&path), KEYFILE_MAX_BYTES) == 0;
     buf_deinit(&path);
     return found;
+}
+
+bool folder_has_cluster(struct kith *k, const char *directory)
+{
+    return access(arena_printf(&k->mem, "%s/" FOLDER_CLUSTER_FILE, directory), F_OK) == 0;
 }
 
 static int read_cluster(struct kith *k, struct cluster_keys *ret, const char *path)
@@ -63,8 +115,7 @@ int folder_read_cluster(struct kith *k, struct cluster_keys *ret)
     struct buf path = {0};
 
     if (!folder_path(k, &path, FOLDER_CLUSTER_FILE))
-        return kith_failed(
-            "there is no home folder: name the operator's folder with --dir or KITH_DIR");
+        return kith_failed(NO_HOME);
     int status = read_cluster(k, ret, buf_cstr(&path));
 
     buf_deinit(&path);

@@ -2,6 +2,7 @@
 #define KITH_CMD_KITH_FOLDER_H
 /*
  * The operator's folder: --dir, else $KITH_DIR, else $XDG_CONFIG_HOME/kith, else ~/.config/kith.
+ * With a context it is that context's directory below it (remote/contexts.h).
  *
  *     cluster.keys    struct cluster_keys: the issuer's and the ring's secrets; makes tokens
  *     operator.key    struct identity: who the operator is; connects and is admitted
@@ -14,12 +15,22 @@
 #define FOLDER_CLUSTER_FILE  "cluster.keys"
 #define FOLDER_OPERATOR_FILE "operator.key"
 
+/* The directory without regard to the context; NULL: nothing says where it is. */
+const char *folder_base(const struct kith *k, struct arena *mem);
+
+/* 0, or KITH_FAILED and the error has been printed. The caller deinits *ret in both cases. */
+int folder_load_context(struct kith *k, const char *name, struct kith_context *ret,
+                        bool may_be_new);
+int folder_use_context(struct kith *k, const char *name);
+
 /* Appends the path of a file in the folder; false: nothing says where the folder is. */
 bool folder_path(const struct kith *k, struct buf *out, const char *file);
 
 /* The key file for connecting: --key, or operator.key. False: there is none that can be read; the client knows
  * whether it needs one, and says so. */
 bool folder_read_key(const struct kith *k, struct buf *ret);
+
+bool folder_has_cluster(struct kith *k, const char *directory);
 
 /* The cluster's keys; 0, or KITH_FAILED and said why. *ret points into k->mem. */
 int folder_read_cluster(struct kith *k, struct cluster_keys *ret);

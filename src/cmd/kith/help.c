@@ -195,11 +195,34 @@ const struct verb *help_find(const struct args *args, int *ret_words, struct buf
     return NULL;
 }
 
+/* "images purne": the verb of two words that was probably meant, or NULL. */
+static const char *nearest_in_family(const struct verb *verb, const char *word)
+{
+    const char *names[VERBS_MAX];
+    size_t n = 0, skipped = strlen(verb->name) + 1;
+
+    for (size_t i = 0; i < kith_verb_count() && n < VERBS_MAX; i++) {
+        if (begins_with(kith_verb_at(i), verb->name))
+            names[n++] = kith_verb_at(i)->name + skipped;
+    }
+    const char *near = n ? nearest(bytes_str(word), names, n) : NULL;
+
+    return near ? near - skipped : NULL;
+}
+
 int help_check(const struct verb *verb, const struct args *args, int words, struct buf *why)
 {
     flag_set wrong = args->given & ~(verb->flags | FLAGS_EVERYWHERE);
     int n = args->words_n - words;
+    const char *meant = n > 0 && (wrong || n > verb->words_max)
+                            ? nearest_in_family(verb, args->words[words])
+                            : NULL;
 
+    if (meant) {
+        buf_printf(why, "there is no verb '%s %s'; did you mean '%s'?", verb->name,
+                   args->words[words], meant);
+        return KITH_USAGE;
+    }
     for (int i = 0; i < FLAG_COUNT; i++)
         if (wrong & FLAG_BIT(i)) {
             buf_printf(why, "kith %s takes no --%s", verb->name, args_flags[i].name);

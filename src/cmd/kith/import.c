@@ -6,6 +6,7 @@
 #include "image/image_inspect.h"
 #include "spec/service_file.h"
 #include "spec/service_write.h"
+#include "view/safe.h"
 
 #define NOT_IMPORTED "this cannot be imported"
 /* The import works without the images, so it does not wait long for a registry. */
@@ -37,7 +38,9 @@ static struct image_facts *inspect_images(const struct compose_project *project,
 /* In the file as a comment, and on stderr. */
 static void write_note(struct kith *k, const char *note)
 {
-    buf_printf(&k->out, "# %s\n", note);
+    buf_str(&k->out, "# ");
+    safe_line(&k->out, bytes_str(note));
+    buf_byte(&k->out, '\n');
     kith_tell("%s", note);
 }
 

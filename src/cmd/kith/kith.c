@@ -3,6 +3,7 @@
  */
 #include "cmd/kith/kith.h"
 
+#include "cmd/kith/connect.h"
 #include "cmd/kith/help.h"
 #include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
@@ -90,8 +91,9 @@ static int run(struct kith *k, int argc, char **argv, struct buf *why)
             k, "-o csv is for `kith plot` and `kith earn`: write table, wide, json or yaml");
     drop_name(&k->args, words);
     struct arena names = {0};
-    int status = short_names_resolve(k, &names);
+    int status = connect_load_context(k);
 
+    status = status ? status : short_names_resolve(k, &names);
     status = status ? status : k->verb->run(k);
     arena_deinit(&names);
     return status;
@@ -106,8 +108,7 @@ int main(int argc, char **argv)
     keys_init();
     int status = run(&k, argc, argv, &why);
 
-    if (k.client)
-        kith_client_close(k.client);
+    connect_deinit(&k);
     buf_deinit(&why);
     buf_deinit(&k.out);
     upload_forget(&k);

@@ -11,21 +11,26 @@
 #include "cmd/kith/args.h"
 #include "cmd/kith/say.h"
 #include "kith/client.h"
+#include "remote/contexts.h"
 #include "wire/wire.h"
 
 struct identity_told;
+struct ssh_tunnel;
 struct upload;
 
 struct kith {
     const struct verb *verb;
     struct args args;
-    char **argv;                /* as main() has it */
-    struct kith_client *client; /* opened by the first request */
-    const char *token;          /* to ask with; NULL: as cmd/kith/login/login.h says */
-    bool has_changed;           /* a host has accepted a command of this process */
-    struct upload *uploads;     /* cmd/kith/upload.h */
-    struct buf out;             /* what kith_print() writes */
-    struct arena mem;           /* of answers; a loop resets it between requests */
+    char **argv;                 /* as main() has it */
+    struct kith_client *client;  /* opened by the first request */
+    struct ssh_tunnel *tunnel;   /* under the client, for an ssh:// address */
+    bool is_broken;              /* the next request opens a new connection */
+    struct kith_context context; /* its name is NULL if there is none */
+    const char *token;           /* to ask with; NULL: as cmd/kith/login/login.h says */
+    bool has_changed;            /* a host has accepted a command of this process */
+    struct upload *uploads;      /* cmd/kith/upload.h */
+    struct buf out;              /* what kith_print() writes */
+    struct arena mem;            /* of answers; a loop resets it between requests */
 };
 
 struct verb {

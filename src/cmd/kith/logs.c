@@ -309,7 +309,7 @@ static int show(struct kith *k, struct sources *s)
             log_merge_take(&merge, &k->out, strlen(one->label));
         status = kith_print(k);
         if (one->next == 0 && !one->lost && *one->waits)
-            fprintf(stderr, "kith: %s has printed nothing: %s\n", one->name, one->waits);
+            kith_tell("kith: %s has printed nothing: %s", one->name, one->waits);
     }
     log_merge_finish(&merge, &k->out);
     if (status == KITH_DONE)

@@ -36,6 +36,7 @@ static struct service_spec job_like(const struct service_spec *of, struct arena 
     spec.container.attached = true;
     spec.sealed = of->sealed;
     spec.user = of->user;
+    spec.own_user = of->own_user;
     spec.stop = of->stop;
     spec.limits = of->limits;
 #define SAME_LIST(field) (spec.field = of->field, spec.field##_n = of->field##_n)

@@ -267,6 +267,7 @@ int kith_manual(struct kith *k)
     roff_section(out, "ENVIRONMENT");
     roff_item(out, "KITH_TOKEN", "a token to ask with, in place of that of kith login or a key");
     roff_item(out, "KITH_ADDR", "the peer to ask, as for -a");
+    roff_item(out, "KITH_CONTEXT", "a named cluster, as for --context");
     roff_item(out, "KITH_DIR", "the operator's folder, as for --dir");
     roff_item(out, "KITH_LOOKUP", "the folder of the lookup file, as for --lookup");
     roff_item(out, "TRACEPARENT", "the W3C trace that commands, calls and messages belong to");

@@ -3,9 +3,9 @@
 
 #include "client/address.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/folder.h"
-#include "cmd/kith/login/login.h"
+#include "cmd/kith/connect.h"
 #include "cmd/kith/reach.h"
+#include "remote/ssh.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -135,32 +135,10 @@ static const void *fetch(struct kith *k, enum wire_kind kind, const void *reques
     return a.result == KITH_CLIENT_OK && a.kind == expected ? a.answer : NULL;
 }
 
-static enum kith_client_result open_to(struct kith *k, const char *addr)
-{
-    struct buf key = {0}, token = {0};
-    enum kith_client_result r;
-    bool found = !args_has(&k->args, FLAG_INSECURE) && folder_read_key(k, &key);
-
-    k->client = kith_client_open(
-        &(struct kith_client_options){
-            .address = addr,
-            .key = found ? buf_cstr(&key) : NULL,
-            .insecure = args_has(&k->args, FLAG_INSECURE),
-            .any_version = true,
-            .timeout_ms = ask_timeout_ms(k, ASK_TIMEOUT_MS),
-            .token = login_read_token(k, &token) ? buf_cstr(&token) : NULL,
-        },
-        &r);
-    keys_wipe(key.data, key.len);
-    keys_wipe(token.data, token.len);
-    buf_deinit(&key);
-    buf_deinit(&token);
-    return r;
-}
-
 static void probe_one(struct kith *k, struct probe_peer *p)
 {
-    enum kith_client_result r = open_to(k, p->addr);
+    enum kith_client_result r =
+        connect_one(k, p->addr, ask_timeout_ms(k, ASK_TIMEOUT_MS), /* any_version= */ true);
 
     if (r) {
         blame(k, p, r);
@@ -177,9 +155,10 @@ static void probe_one(struct kith *k, struct probe_peer *p)
 static bool is_address(struct kith *k, struct probe_peer *p)
 {
     struct buf uri = {0};
-    bool ok = address_uri(&uri, bytes_str(p->addr)) == 0;
+    bool is_ssh = ssh_is_address(p->addr);
+    bool ok = is_ssh || address_uri(&uri, bytes_str(p->addr)) == 0;
 
-    p->local = ok && address_ipc_path(buf_cstr(&uri)) != NULL;
+    p->local = is_ssh || (ok && address_ipc_path(buf_cstr(&uri)) != NULL);
     buf_deinit(&uri);
     if (!ok)
         kith_usage(k, "'%s' is no address: give HOST, HOST:PORT or the path of a daemon's socket",
@@ -187,25 +166,17 @@ static bool is_address(struct kith *k, struct probe_peer *p)
     return ok;
 }
 
-static const char *default_address(const struct kith *k)
-{
-    const char *text = k->args.text[FLAG_ADDR];
-
-    if (!text)
-        text = getenv("KITH_ADDR");
-    return text && *text ? text : KITH_DEFAULT_ADDRESS;
-}
-
 int kith_probe(struct kith *k)
 {
-    uint32_t n = k->args.words_n > 0 ? (uint32_t)k->args.words_n : 1;
+    const char *defaults[CONTEXTS_HOSTS_MAX];
+    uint32_t n = k->args.words_n > 0 ? (uint32_t)k->args.words_n : connect_addresses(k, defaults);
     struct probe_report r = {.peers = arena_array(&k->mem, n, sizeof(*r.peers)), .peers_n = n};
     bool good = true;
 
     if (k->args.words_n == 1 && kith_word(k, 0)[0] == '@')
         return kith_bridge_probe(k);
     for (uint32_t i = 0; i < n; i++) {
-        r.peers[i].addr = k->args.words_n > 0 ? kith_word(k, (int)i) : default_address(k);
+        r.peers[i].addr = k->args.words_n > 0 ? kith_word(k, (int)i) : defaults[i];
         if (!is_address(k, &r.peers[i]))
             return KITH_USAGE;
     }

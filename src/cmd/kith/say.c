@@ -14,13 +14,23 @@ void say_as_json(bool on)
     as_json = on;
 }
 
+/* Messages quote files and responses, which must not control the terminal. */
+static void print_line(const char *before, struct bytes text)
+{
+    struct buf safe = {0};
+
+    safe_lines(&safe, text);
+    fprintf(stderr, "%s%s\n", before, buf_cstr(&safe));
+    buf_deinit(&safe);
+}
+
 /* `before` stands before it in text. */
 static void say_wrong(const char *before, struct bytes text)
 {
     struct buf safe = {0};
 
     if (!as_json) {
-        fprintf(stderr, "%s" BYTES_FMT "\n", before, BYTES_ARG(text));
+        print_line(before, text);
         return;
     }
     safe_lines(&safe, text); /* UTF-8 from here on */
@@ -67,12 +77,14 @@ int kith_usage(const struct kith *k, const char *format, ...)
 
 void kith_tell(const char *format, ...)
 {
+    struct buf text = {0};
     va_list args;
 
     va_start(args, format);
-    vfprintf(stderr, format, args);
+    buf_vprintf(&text, format, args);
     va_end(args);
-    fputc('\n', stderr);
+    print_line("", buf_bytes(&text));
+    buf_deinit(&text);
 }
 
 void kith_tell_report(const struct buf *report)

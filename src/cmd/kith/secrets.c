@@ -1,4 +1,6 @@
 /* The verbs about secrets. A value is encrypted here, before any peer sees it. */
+#include "cmd/kith/secrets.h"
+
 #include "base/label.h"
 #include "cmd/kith/ask.h"
 #include "pki/sealed.h"
@@ -120,6 +122,29 @@ int kith_secret_set(struct kith *k)
     if (status == KITH_DONE)
         status = put(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
     keys_wipe(&value, sizeof(value));
+    return status;
+}
+
+int secrets_set_password(struct kith *k, struct bytes name, const char *head)
+{
+    struct value password = {0};
+    struct buf value = {0};
+    int status = isatty(STDIN_FILENO) ? read_typed(&password, "the password")
+                                      : read_all(&password, STDIN_FILENO);
+
+    while (password.len &&
+           (password.data[password.len - 1] == '\n' || password.data[password.len - 1] == '\r'))
+        password.len--;
+    buf_str(&value, head);
+    buf_append(&value, password.data, password.len);
+    if (status == KITH_DONE && (!password.len || value.len > SEALED_VALUE_MAX))
+        status = kith_failed("the password must have 1 byte to %u KiB; give it on standard input",
+                             SEALED_VALUE_MAX / 1024 - 1);
+    if (status == KITH_DONE)
+        status = put(k, name, buf_bytes(&value));
+    keys_wipe(&password, sizeof(password));
+    keys_wipe(value.data, value.len);
+    buf_deinit(&value);
     return status;
 }
 

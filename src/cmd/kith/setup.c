@@ -1,9 +1,11 @@
 #include "cmd/kith/setup.h"
 
+#include "base/ipaddr.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/issue.h"
 #include "cmd/kithd/own_addr.h"
 #include "os/file.h"
+#include "remote/ssh.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -62,7 +64,7 @@ static int read_token(struct kith *k, const char *word, struct buf *ret)
                ? kith_usage(
                      k,
                      "that is no token, nor a file with one: copy the whole line that `kith setup` printed on "
-                     "the first host")
+                     "the first host. For a host to set up by ssh, write USER@HOST")
                : KITH_DONE;
 }
 
@@ -71,8 +73,15 @@ static int read_token(struct kith *k, const char *word, struct buf *ret)
 static int write_token(struct kith *k, struct bytes encoded)
 {
     struct buf text = {0};
+    struct token token;
+    struct grant grant;
+    int problem = token_open(&token, &grant, encoded, ask_wall_ms(), &k->mem);
 
-    buf_str(&text, "What this host joined its Kith cluster by. It is a secret.\n");
+    if (problem)
+        return kith_failed("%s", token_problem_text(problem));
+    /* remote/steps.sh reads this line while the daemon is stopped. */
+    buf_printf(&text, "The join token of cluster %s. It is a secret.\n",
+               ulid_text(&grant.cluster).s);
     token_to_text(&text, encoded);
     int r = file_make_folder("/etc/kith", 0755);
 
@@ -80,7 +89,6 @@ static int write_token(struct kith *k, struct bytes encoded)
         r = file_write(TOKEN_FILE, buf_bytes(&text), 0600);
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
-    (void)k;
     return r ? kith_failed("cannot write %s: %s", TOKEN_FILE, strerror(-r)) : KITH_DONE;
 }
 
@@ -95,7 +103,7 @@ static void print_listeners(struct buf *text, const char *key, const char *addr,
     buf_str(text, "]\n");
 }
 
-static int write_config(const struct kith *k, const char *addr)
+static int write_config(const struct kith *k, const char *addr, const char *api_addr)
 {
     struct buf text = {0};
 
@@ -106,8 +114,8 @@ static int write_config(const struct kith *k, const char *addr)
         "bind: \"%s\"\n"
         "token: " TOKEN_FILE "\n",
         addr);
-    print_listeners(&text, "http", addr, HTTP_PORT);
-    print_listeners(&text, "dns", addr, DNS_PORT);
+    print_listeners(&text, "http", api_addr, HTTP_PORT);
+    print_listeners(&text, "dns", api_addr, DNS_PORT);
     if (args_has(&k->args, FLAG_NAME))
         buf_printf(&text, "name: \"%s\"\n", k->args.text[FLAG_NAME]);
     if (getpwnam(USER))
@@ -276,7 +284,7 @@ static int found(struct kith *k, const struct cluster_keys *keys, const char *ad
     int status = write_own_token(k, keys, addr, /* founder= */ true);
 
     if (status == KITH_DONE)
-        status = write_config(k, addr);
+        status = write_config(k, addr, addr);
     if (status == KITH_DONE)
         status = start(k, /* joins= */ false);
     return status == KITH_DONE ? write_own_token(k, keys, addr, /* founder= */ false) : status;
@@ -375,17 +383,59 @@ static int join(struct kith *k, const char *word)
     if (status == KITH_DONE)
         status = write_token(k, buf_bytes(&encoded));
     if (status == KITH_DONE)
-        status = write_config(k, addr);
+        status = write_config(k, addr, addr);
     wipe(&encoded);
     if (status == KITH_DONE)
         status = start(k, /* joins= */ true);
     return status == KITH_DONE ? kith_print(k) : status;
 }
 
+static int write_token_text(struct kith *k, const char *text)
+{
+    struct buf encoded = {0};
+    int problem = token_from_text(&encoded, bytes_str(text));
+    int status = problem ? kith_failed("%s", token_problem_text(problem))
+                         : write_token(k, buf_bytes(&encoded));
+
+    wipe(&encoded);
+    return status;
+}
+
+int setup_join_remotely(struct kith *k, const char *addr, const char *token,
+                        const char *founder_token)
+{
+    /* HTTP and DNS answer reads without a token, which is not for the Internet. */
+    bool is_public = ipaddr_scope(bytes_str(addr)) == IPADDR_PUBLIC;
+
+    if (is_set_up())
+        return kith_failed(CONFIG_FILE " exists: this host is already set up");
+    int status = write_token_text(k, founder_token ? founder_token : token);
+
+    if (status == KITH_DONE)
+        status = write_config(k, addr, is_public ? "127.0.0.1" : addr);
+    if (status == KITH_DONE)
+        status = start(k, /* joins= */ !founder_token);
+    return status == KITH_DONE && founder_token ? write_token_text(k, token) : status;
+}
+
+/* A token has no @, and the path of its file has a slash if it has one. */
+static bool names_hosts(const struct kith *k)
+{
+    const char *word = kith_word(k, 0);
+
+    return k->args.words_n > 1 ||
+           (word && (ssh_is_address(word) || (strchr(word, '@') && !strchr(word, '/'))));
+}
+
 int kith_setup(struct kith *k)
 {
     const char *word = kith_word(k, 0);
 
+    if (names_hosts(k))
+        return kith_setup_hosts(k);
+    if (args_has(&k->args, FLAG_PACKAGE) || args_has(&k->args, FLAG_FORCE) ||
+        args_has(&k->args, FLAG_CONTEXT))
+        return kith_usage(k, "--package, --force and --context need USER@HOST");
     if (geteuid() != 0)
         return kith_failed(
             "this writes into /etc and starts the daemon: run it as root, or with sudo");

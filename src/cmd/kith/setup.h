@@ -13,4 +13,13 @@
 
 int kith_setup(struct kith *k);
 
+/* cmd/kith/setup_remote.c */
+int kith_setup_hosts(struct kith *k);
+int kith_remote(struct kith *k);
+
+/* Joins this host for `kith setup USER@HOST`. The tokens are in text form; `founder_token` is NULL except on the first
+ * host, where it serves for the first start only. */
+int setup_join_remotely(struct kith *k, const char *addr, const char *token,
+                        const char *founder_token);
+
 #endif

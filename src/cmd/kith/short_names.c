@@ -24,7 +24,7 @@ static bool is_one_of(const struct kith *k, const char *verbs)
 static bool is_about_stack(const struct kith *k)
 {
     return (k->verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)) ||
-           is_one_of(k, " volume create volume import import compose ");
+           is_one_of(k, " volume create volume import import compose push ");
 }
 
 /* How many of the first words name services. */

@@ -23,5 +23,6 @@ int kith_stacks(struct kith *k);
 int kith_ps(struct kith *k);
 int kith_down(struct kith *k);
 int kith_deploy(struct kith *k);
+int kith_push(struct kith *k);
 
 #endif

@@ -101,7 +101,8 @@ static const struct verb verbs[] = {
     {"forward", "SERVICE[/SLOT] [LOCAL:]PORT", 2, 2, F(STACK),
      "forward a local port to a port of an instance",
      "Listens on 127.0.0.1 until it is interrupted, and carries TCP connections through the cluster connection.\n"
-     "LOCAL defaults to PORT; 0 chooses a free one. It needs the same permission as `kith exec`.\n",
+     "LOCAL defaults to PORT; 0 chooses a free one. It needs the same permission as `kith exec`.\n"
+     "On the host's network, a port that is not under the service's `ports` also needs `run` on `node:*`.\n",
      kith_forward},
     {"jobs", "[NAME]", 0, 1, F(STACK),
      "what runs at its times: the last run and the next, or one's last runs",
@@ -141,9 +142,10 @@ static const struct verb verbs[] = {
      "Instances change one at a time, and only while as many are well as were before. A version that does not get well goes back by\n"
      "itself (rollback: 5m in the service file); BACK says why. STATE of a version is good once the service was well with it.\n",
      kith_rollout},
-    {"rollback", "SERVICE", 1, 1, F(STACK) | F(ACK) | F(WAIT) | TERMS,
-     "run the version before the present one again",
-     "It is applied again, and goes back by itself if it does not get well. The count stays. Once more brings back the one that was left.\n",
+    {"rollback", "SERVICE [VERSION]", 1, 2, F(STACK) | F(ACK) | F(WAIT) | TERMS,
+     "run the previous version again, or one that `kith rollout` lists",
+     "The version is applied again, and is rolled back if it fails. The count stays. A second rollback undoes the first.\n"
+     "After an automatic rollback, the first one without VERSION only confirms that, and restarts nothing.\n",
      kith_rollback},
     {"rm", "NAME...", 1, CHANGE_NAMES_MAX,
      F(STACK) | F(CASCADE) | F(FORCE) | F(PURGE) | F(ACK) | F(WAIT) | TERMS,
@@ -394,19 +396,32 @@ static const struct verb verbs[] = {
      "Asks no peer. Then make a founder's token for the first hosts: kith token new --founder --seed ADDR.\n"
      "Keep the folder safe and backed up: whoever holds it can let anybody in.\n",
      kith_cluster_init},
-    {"setup", "[TOKEN]", 0, 1, F(BIND) | F(NAME),
-     "make this host part of a cluster: keys, configuration, daemon",
-     "As root, on a host with Kith installed. Without a token it begins a cluster, and prints the line to type on\n"
-     "each further host: that has the token. Writes /etc/kith/kithd.yaml, and what is there already stays.\n",
+    {"setup", "[USER@HOST... | TOKEN]", 0, CONTEXTS_HOSTS_MAX,
+     F(BIND) | F(NAME) | F(PACKAGE) | F(FORCE),
+     "install Kith on hosts by ssh and join them; or set up this host",
+     "With USER@HOST: installs the package on Debian hosts, checks their clocks and ports, and joins them to the cluster\n"
+     "of the current context, or to a new one. The user is root, or may run sudo without a password. Repeat it to add\n"
+     "hosts, or to upgrade them one at a time; --timeout is how long each may take to become healthy (default: 60s).\n"
+     "Without USER@HOST: run it as root on a host with Kith installed. Without a token it creates a cluster, and prints\n"
+     "the command for further hosts. It writes /etc/kith/kithd.yaml, unless that exists.\n",
      kith_setup},
+    {"remote", "dial|join|ports|addresses", 1, 1, 0,
+     "run a step that another machine's kith requests over ssh", NULL, kith_remote},
     {"completion", "bash|zsh|fish", 1, 1, 0,
      "a script that makes the shell complete verbs, flags and names", NULL, kith_completion},
     {"manual", "", 0, 0, 0, "this program's manual page, for man(1)", NULL, kith_manual},
 };
 
 static const struct verb_table own = {verbs, sizeof(verbs) / sizeof(*verbs)};
-static const struct verb_table *const tables[] = {&own, &verbs_of_bus, &verbs_of_stacks,
-                                                  &verbs_of_trust, &verbs_of_volumes};
+static const struct verb_table *const tables[] = {&own,
+                                                  &verbs_of_bus,
+                                                  &verbs_of_certs,
+                                                  &verbs_of_contexts,
+                                                  &verbs_of_images,
+                                                  &verbs_of_ingress,
+                                                  &verbs_of_stacks,
+                                                  &verbs_of_trust,
+                                                  &verbs_of_volumes};
 
 size_t kith_verb_count(void)
 {

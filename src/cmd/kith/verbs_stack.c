@@ -6,12 +6,20 @@
 static const struct verb verbs[] = {
     {"deploy", "", 0, 0,
      COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(ADOPT) | F(REMOVE_ORPHANS) | F(PULL) |
-         F(DETACH) | F(IMPORT_VOLUMES) | F(EMPTY) | F(SYNC) | F(ACK) | F(WAIT),
+         F(BUILD) | F(NO_BUILD) | F(BUILDER) | F(DETACH) | F(IMPORT_VOLUMES) | F(EMPTY) | F(SYNC) |
+         F(ACK) | F(WAIT),
      "run a Compose project on the cluster, as a stack",
      "Prints the plan, applies all of it or nothing, and waits until every service is healthy. If one fails, it prints the\n"
      "reason and the last log lines, and exits with 1. The default of --timeout is 10m. It needs skopeo to resolve images.\n"
-     "As in Docker Compose, --wait overrides --detach.\n",
+     "As in Docker Compose, --wait overrides --detach.\n"
+     "Services with `build` are built with the local docker, podman or buildah, and pushed to the hosts.\n",
      kith_deploy},
+    {"push", "IMAGE", 1, 1, F(STACK) | F(SERVICE) | F(AS) | F(BUILDER) | F(UNTAG),
+     "send a local image to the cluster, without a registry",
+     "IMAGE is an image of docker, podman or buildah, oci:PATH[:NAME], or docker-archive:PATH[:NAME]. Only missing layers\n"
+     "are sent. Services that name the image get it with their next deploy or apply. With -p it belongs to that stack,\n"
+     "with --service to that service, and otherwise to the whole cluster.\n",
+     kith_push},
     {"stacks", "", 0, 0, 0, "list the stacks", NULL, kith_stacks},
     {"ps", "[STACK]", 0, 1, COMPOSE_FLAGS,
      "list a stack's services with image, state, hosts and ports",

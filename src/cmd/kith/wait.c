@@ -35,8 +35,8 @@ static int look(struct kith *k, const struct wait *w, struct bytes name, struct 
         const struct rollout *r = a.answer;
 
         if (w->version && r->back.len)
-            return kith_failed(BYTES_FMT " went back to the version before: the new one did not "
-                                         "get well, " BYTES_FMT,
+            return kith_failed(BYTES_FMT
+                               " was rolled back, because the new version failed: " BYTES_FMT,
                                BYTES_ARG(name), BYTES_ARG(r->back));
         if (w->removed)
             buf_printf(line, "%s" BYTES_FMT " is being removed", comma, BYTES_ARG(name));
@@ -102,7 +102,7 @@ int wait_for_services(struct kith *k, const struct wait *w, kith_time deadline_u
         if (!says_the_same(&line, &last))
             kith_tell("waiting: %s", buf_cstr(&line));
         if (ask_now() >= deadline_us) {
-            status = kith_failed("not so in time: %s; look with `kith rollout` and `kith why`",
+            status = kith_failed("timed out waiting for %s; see `kith rollout` and `kith why`",
                                  buf_cstr(&line));
             break;
         }
@@ -136,6 +136,12 @@ static enum command_state command_stands(struct kith *k, const struct ulid *id, 
     buf_reset(why);
     if (a.result == KITH_CLIENT_UNREACHABLE)
         ask_hang_up(k);
+    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
+        ((const struct failed *)a.answer)->code == FAIL_CODE_NOT_ALLOWED) {
+        buf_printf(why, "the command %s was accepted, but --wait cannot follow it: " BYTES_FMT,
+                   ulid_text(id).s, BYTES_ARG(((const struct failed *)a.answer)->text));
+        return COMMAND_STATE_FAILED;
+    }
     if (a.result != KITH_CLIENT_OK || a.kind != WIRE_COMMANDS || !all->commands_n)
         return COMMAND_STATE_PROPOSED;
     const struct command_info *c = &all->commands[0];
@@ -152,7 +158,7 @@ int wait_for_command(struct kith *k, const struct ulid *id, kith_time deadline_u
     enum command_state state = command_stands(k, id, &why);
 
     if (state < COMMAND_STATE_DONE)
-        kith_tell("waiting until it is so");
+        kith_tell("waiting for the command to complete");
     while (state < COMMAND_STATE_DONE && ask_now() < deadline_us) {
         arena_reset(&k->mem);
         ask_pause();
@@ -161,9 +167,10 @@ int wait_for_command(struct kith *k, const struct ulid *id, kith_time deadline_u
     int status = KITH_DONE;
 
     if (state < COMMAND_STATE_DONE)
-        status = kith_failed("not so in time; it goes on: `kith commands %s` says when it is over, "
-                             "and `kith data SERVICE` how far data are",
-                             ulid_text(id).s);
+        status =
+            kith_failed("timed out, but the command continues: `kith commands %s` shows its state, "
+                        "and `kith data SERVICE` the progress of its data",
+                        ulid_text(id).s);
     else if (state > COMMAND_STATE_DONE)
         status = kith_failed("%s", buf_cstr(&why));
     buf_deinit(&why);

@@ -29,6 +29,7 @@
 #include "os/log.h"
 #include "pki/keys.h"
 #include "pki/token.h"
+#include "runtime/storage_layout.h"
 #include "spec/spec_load.h"
 #include "store/identity.h"
 #include "store/store.h"
@@ -133,6 +134,7 @@ static int open_folder(struct daemon *d)
     if (store_open(&d->store, data, &why) != 0 ||
         identity_open(&d->identity, data, clock_wall_us() / KITH_MS, &why) != 0)
         return complain(data, &why);
+    storage_restrict(data);
     if (d->flags.fold_bytes > 0)
         store_fold_at(d->store, d->flags.fold_bytes);
     struct lookup_file_config lookups = {.folder = d->flags.lookups,
@@ -333,13 +335,14 @@ static void open_actors(struct daemon *d)
         log_line(LOG_WARN_, "--hook %s: %s; it is run when something is to be mended by it",
                  d->flags.hook, strerror(errno));
     d->parts.mender = &d->mender;
-    d->mesh = (struct mesh_actor_config){
-        .data = d->flags.data,
-        .kith_run = d->kith_run,
-        .user = d->flags.user,
-        .open_files = d->files.rlim_cur,
-        .entry = {d->flags.http.entries, d->flags.http.entries_n, d->flags.http.entry_cert},
-        .check_certificates = tls_check};
+    d->mesh = (struct mesh_actor_config){.data = d->flags.data,
+                                         .kith_run = d->kith_run,
+                                         .user = d->flags.user,
+                                         .open_files = d->files.rlim_cur,
+                                         .entry = {.addresses = d->flags.http.entries,
+                                                   .addresses_n = d->flags.http.entries_n,
+                                                   .certificates = d->flags.http.entry_cert},
+                                         .check_certificates = tls_check};
     d->parts.mesh = &d->mesh;
     if (listener_watch_init(&d->listeners, d->flags.bind, d->flags.port_low, d->flags.port_high))
         d->parts.listeners = &d->listeners;

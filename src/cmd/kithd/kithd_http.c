@@ -16,7 +16,7 @@ const struct flag kithd_http_flags[] = {
     {"--http-key", "FILE", "its key"},
     {"--http-log", "FILE", "a line for each HTTP request (default: none)"},
     {"--ingress", "ADDR:PORT,...",
-     "where services with `ingress` are reached from outside; https://ADDR:PORT by TLS"},
+     "ingress addresses of this host, in place of `kith ingress`; https://ADDR:PORT for TLS"},
     {"--ingress-cert", "PATH", "certificate and key for that in one file, or a folder of such"},
     {"--datacenter", "NAME", "how Consul's clients call this cluster (default: kith)"},
     {"--check-scripts", NULL, "checks of registrations may run programs here"},
@@ -127,10 +127,6 @@ static int read_entries(struct flags_http *f, const struct config *c, struct are
                        "--ingress \"%s\": write ADDR:PORT in numbers, such as 0.0.0.0:80, or "
                        "https://0.0.0.0:443; up to %d with commas\n",
                        one, CONFIG_MAX_HTTP);
-            return 1;
-        }
-        if (https && f->entry_cert == NULL) {
-            buf_printf(why, "--ingress %s: needs --ingress-cert PATH\n", one);
             return 1;
         }
         f->entries[f->entries_n++] = one;

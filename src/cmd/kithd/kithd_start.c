@@ -3,6 +3,7 @@
 #include "daemon/shell_host.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "runtime/architecture.h"
 #include "store/audit_files.h"
 #include "store/store.h"
 #include "store/store_backup.h"
@@ -56,6 +57,7 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
         .sign_public = d->sign.public_key,
         .version = bytes_str(KITH_VERSION),
     };
+    s->architectures = architecture_list(&s->architectures_n, &d->mem);
     char *hostname = arena_alloc(&d->mem, HOST_NAME_MAX + 1);
     if (gethostname(hostname, HOST_NAME_MAX) == 0)
         s->hostname = bytes_str(hostname);

@@ -1,4 +1,5 @@
 #include "cmd/kithd/listen_addresses.h"
+#include "base/ipaddr.h"
 #include "cmd/kithd/own_addr.h"
 #include "daemon/net/server_sockets.h"
 #include <arpa/inet.h>
@@ -23,7 +24,7 @@ static bool is_address(const char *text)
 
 static bool is_wildcard(const char *text)
 {
-    return strcmp(text, "0.0.0.0") == 0 || strcmp(text, "::") == 0;
+    return ipaddr_scope(bytes_str(text)) == IPADDR_UNSPECIFIED;
 }
 
 /* ADDR[:PORT], with brackets around an IPv6 address that has a port. */

@@ -131,12 +131,21 @@ static void tell_verdict(const struct visit *v, const struct access_rule *needs,
 }
 
 static bool refuse_need(const struct visit *v, const struct access_rule *need,
-                        const struct authority_verdict *verdict)
+                        const struct need_cause *cause, const struct authority_verdict *verdict)
 {
+    bool hidden = cause->is_owner && !may(v->who, ACCESS_RIGHT_SEE, need->on, /* why= */ NULL);
+    struct access_rule shown = *need;
     struct buf text = {0};
 
     tell_verdict(v, need, 1, verdict);
-    access_explain(&text, v->who, need, verdict);
+    if (hidden)
+        shown.on.name = bytes_str("<owner>");
+    access_explain(&text, v->who, &shown, verdict);
+    if (cause->what)
+        buf_printf(&text, "; " BYTES_FMT " needs that for %s", BYTES_ARG(cause->service),
+                   cause->what);
+    if (hidden)
+        buf_str(&text, "; you may not see the owner, so ask an administrator");
     turn_fail(v->turn, v->in, FAIL_CODE_NOT_ALLOWED, "Permission denied: %s", buf_cstr(&text));
     buf_deinit(&text);
     return false;
@@ -180,7 +189,12 @@ static enum bearer_problem by_token(struct visit *v, const struct bearing *b)
     enum bearer_problem problem = BEARER_GOOD;
 
     if (v->by_http && b->anonymous) {
-        rolebook_anonymous(rolebook, v->who);
+        struct bytes viewer = bytes_str("viewer");
+
+        if (rolebook->anonymous)
+            rolebook_anonymous(rolebook, v->who);
+        else /* see rights_wrap() */
+            rolebook_subject(rolebook, bytes_str(ROLEBOOK_ANONYMOUS), &viewer, 1, v->who);
         return BEARER_GOOD;
     }
     if (v->by_http)
@@ -279,7 +293,7 @@ static bool judge(const struct visit *v, struct needs *n, bool changes)
         return true; /* what a client's key sends at all it may */
     for (uint32_t i = 0; i < n->count; i++) {
         if (!may(v->who, n->items[i].may, n->items[i].on, &verdict))
-            return refuse_need(v, &n->items[i], &verdict);
+            return refuse_need(v, &n->items[i], &n->causes[i], &verdict);
         if (i == 0)
             first = verdict;
     }

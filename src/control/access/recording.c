@@ -30,6 +30,7 @@ bool recording_wants(const struct audit *a, uint16_t kind)
     case WIRE_RENEW_SESSION:
     case WIRE_GIVE_FIGURES:
     case WIRE_PUT_BLOB: /* the change that uses it has a line */
+    case WIRE_PUT_LAYER:
     case WIRE_RESOLVE_IMAGES:
     case WIRE_REPORT_FLAG:
         return a->settings.on && a->settings.all;

@@ -1,15 +1,14 @@
 #include "control/access/required_permissions.h"
-#include "base/capabilities.h"
 
-#include "base/stack_names.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/bus_series.h"
 #include "control/catalog/service_status.h"
-#include "control/catalog/spec_fields.h"
 #include "control/catalog/versions.h"
+#include "control/commands/batches.h"
+#include "control/commands/command_history.h"
+#include "control/commands/vet.h"
 #include "control/control_internal.h"
 #include "control/requests/find_instance.h"
-#include "control/stacks/stack_rows.h"
 #include "wire/frame.h"
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
@@ -17,23 +16,27 @@
 #include "wire/gen/health.h"
 #include "wire/gen/holder.h"
 #include "wire/gen/image.h"
+#include "wire/gen/push.h"
 #include "wire/gen/secret.h"
+#include "wire/image_reference.h"
 
 #include <string.h>
-
-#define OWN_SERVICES                                                                               \
-    "kith-" /* those that Kith runs for itself get keys to all of the message bus */
 
 static void add(struct needs *n, enum access_right right, struct access_object object)
 {
     if (n->count == n->room) {
         struct access_rule *former = n->items;
+        struct need_cause *causes = n->causes;
 
         n->room = n->room ? 4 * n->room : 4;
         n->items = arena_array(&n->mem, n->room, sizeof(*n->items));
-        if (former)
+        n->causes = arena_array(&n->mem, n->room, sizeof(*n->causes));
+        if (former) {
             memcpy(n->items, former, n->count * sizeof(*former));
+            memcpy(n->causes, causes, n->count * sizeof(*causes));
+        }
     }
+    n->causes[n->count] = n->cause;
     n->items[n->count++] = (struct access_rule){right, object};
 }
 
@@ -49,6 +52,13 @@ void needs_add(struct needs *n, enum access_right right, struct access_object ob
     add(n, right, object);
     if (s && !bytes_equal(s->row.name, object.name))
         add(n, right, authority_one(OBJECT_KIND_SERVICE, s->row.name));
+}
+
+void needs_owner(struct needs *n, enum object_kind kind, struct bytes name)
+{
+    n->cause.is_owner = true;
+    needs_add(n, ACCESS_RIGHT_RUN, authority_one(kind, name));
+    n->cause.is_owner = false;
 }
 
 void needs_here(struct needs *n, enum access_right right, enum object_kind kind)
@@ -92,120 +102,11 @@ static struct bytes node_of(const struct needs *n, struct bytes name_or_id)
 
 /* ---- services ---- */
 
-/* Of the fields that declare needs = "conditional". One without a case here needs the permission. */
-static bool reaches_host(const struct service_spec *spec, const struct spec_value *value)
-{
-    if (spec_value_is(value, "service_spec.user"))
-        return !spec->container.image.len;
-    if (spec_value_is(value, "container_spec.image"))
-        return bytes_starts(*value->text, bytes_str("oci:"));
-    if (spec_value_is(value, "container_spec.cap_add"))
-        return (capabilities_parse(*value->text) &
-                ~capabilities_harmless(spec->network.mode != NETWORK_MODE_HOST)) != 0;
-    if (spec_value_is(value, "container_spec.oom_score_adj"))
-        return spec->container.oom_score_adj < 0;
-    if (spec_value_is(value, "artifact_spec.url"))
-        return !bytes_starts(*value->text, bytes_str("http://")) &&
-               !bytes_starts(*value->text, bytes_str("https://"));
-    return true;
-}
-
-/* A caller that may run its owner may use a volume. A stack creates only those that carry its prefix, so that it cannot
- * take the name of another stack's volume beforehand. */
-static void volume_needs(struct needs *n, struct bytes name, struct bytes own_stack)
-{
-    const struct volume *v = volumes_find(&n->control->context.catalog.volumes, name);
-    struct bytes owner =
-        stack_volume_owner(&n->control->context.catalog, n->turn->state, name, &n->mem);
-    struct bytes prefix = bytes_str(arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(own_stack)));
-
-    if (owner.len)
-        NEED(RUN, STACK, owner);
-    else if (v && v->service.len)
-        NEED(RUN, SERVICE, v->service);
-    else if (!v && own_stack.len && bytes_starts(name, prefix))
-        NEED(RUN, STACK, own_stack);
-    else
-        NEED_ALL(RUN, SERVICE);
-}
-
-struct spec_permissions {
-    struct needs *needs;
-    const struct service_spec *spec;
-};
-
-static bool value_needs(void *arg, const struct spec_value *value)
-{
-    const struct spec_permissions *of = arg;
-    struct needs *n = of->needs;
-
-    switch (value->field->rule.needs) {
-    case WIRE_NEEDS_NONE:
-        break;
-    case WIRE_NEEDS_CONDITIONAL:
-        if (reaches_host(of->spec, value))
-            NEED_ALL(RUN, NODE);
-        break;
-    case WIRE_NEEDS_HOST:
-        NEED_ALL(RUN, NODE);
-        break;
-    case WIRE_NEEDS_SECRET:
-        if (!bytes_starts(*value->text, bytes_str(SEALED_FILE_PREFIX)))
-            NEED(READ, SECRET, *value->text);
-        break;
-    case WIRE_NEEDS_PUBLISH:
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_topics(*value->text));
-        break;
-    case WIRE_NEEDS_SUBSCRIBE:
-        needs_add(n, ACCESS_RIGHT_READ, authority_topics(*value->text));
-        break;
-    case WIRE_NEEDS_STREAM:
-        NEED(READ, STREAM, *value->text);
-        break;
-    case WIRE_NEEDS_VOLUME:
-        if (spec_mounts_volume(of->spec, *value->text))
-            volume_needs(n, *value->text, of->spec->stack.name);
-        break;
-    case WIRE_NEEDS_FUNCTION:
-        NEED(WRITE, TOPIC, *value->text);
-        break;
-    }
-    return true;
-}
-
-static void stack_needs(struct needs *n, const struct service_spec *spec)
-{
-    struct access_object service = authority_one(OBJECT_KIND_SERVICE, spec->name);
-    struct authority_verdict verdict = {0};
-
-    if (spec->stack.name.len) {
-        NEED(RUN, STACK, spec->stack.name);
-        (void)may(n->who, ACCESS_RIGHT_RUN, service, &verdict);
-    }
-    /* No rule on its stack covers the name of a service that does not exist yet, but a deny on the name counts. */
-    bool denied = verdict.role.len && verdict.rule.may == ACCESS_RIGHT_DENY &&
-                  verdict.rule.on.kind == OBJECT_KIND_SERVICE && verdict.rule.on.name.len;
-
-    if (!spec->stack.name.len || denied || catalog_find(&n->control->context.catalog, spec->name))
-        needs_add(n, ACCESS_RIGHT_RUN, service);
-}
-
-/* A service gets no access that the caller who applies it lacks. */
-static void spec_needs(struct needs *n, const struct service_spec *spec)
-{
-    stack_needs(n, spec);
-    if (bytes_starts(spec->name, bytes_str(OWN_SERVICES)))
-        NEED_ALL(RUN, ANY);
-    needs_network(n, spec);
-    spec_walk(spec, value_needs, &(struct spec_permissions){n, spec});
-}
-
 static void apply(struct needs *n, const void *request)
 {
     const struct apply *r = request;
 
-    for (uint32_t i = 0; i < r->specs_n; i++)
-        spec_needs(n, &r->specs[i]);
+    needs_apply(n, r);
     if (!r->specs_n) /* even its rejection would be written down */
         NEED_ALL(RUN, SERVICE);
 }
@@ -241,6 +142,8 @@ static void change(struct needs *n, const void *request)
         NEED(RUN, SERVICE, r->service);
         if (r->cascade)
             NEED_ALL(RUN, SERVICE);
+        if (r->kind == COMMAND_KIND_ROLLBACK)
+            needs_rollback(n, r->service, &r->version);
         return;
     case COMMAND_KIND_RENAME:
         NEED(RUN, SERVICE, r->service);
@@ -253,10 +156,21 @@ static void change(struct needs *n, const void *request)
     }
 }
 
+/* The keys that it would bring back cannot be checked now. */
+static void unbound_rollback(struct needs *n, struct bytes service)
+{
+    n->cause = (struct need_cause){
+        .service = service,
+        .what = "a rollback under a name that it gets only later: roll back after the batch"};
+    NEED_ALL(RUN, ANY);
+    n->cause = (struct need_cause){0};
+}
+
 static void batch(struct needs *n, const void *request)
 {
     const struct submit_batch *r = request;
 
+    n->in_batch = true;
     for (uint32_t i = 0; i < r->steps_n; i++) {
         const struct batch_step *step = &r->steps[i];
 
@@ -264,9 +178,28 @@ static void batch(struct needs *n, const void *request)
             change(n, step->change);
         else
             apply(n, &(struct apply){.specs = step->specs, .specs_n = step->specs_n});
+        if (step->change && step->change->kind == COMMAND_KIND_ROLLBACK &&
+            !batch_service(&n->control->context.catalog, r, i))
+            unbound_rollback(n, step->change->service);
     }
     if (!r->steps_n)
         NEED_ALL(RUN, SERVICE);
+}
+
+/* `kith move --wait` follows its command, which names only the service and hosts. */
+static void commands(struct needs *n, const void *request)
+{
+    const struct get_commands *r = request;
+    const struct service *s = NULL;
+    struct command_row row;
+
+    if (command_read(n->turn->state, &r->id, &row, &n->mem) && row.kind == COMMAND_KIND_MOVE &&
+        row.services_n == 1)
+        s = catalog_get(&n->control->context.catalog, &row.services[0]);
+    if (s && s->known && vet_may(n->who, ACCESS_RIGHT_RUN, s->row.name))
+        NEED(RUN, SERVICE, s->row.name);
+    else
+        NEED_ALL(SEE, CLUSTER);
 }
 
 static void logs(struct needs *n, const void *request)
@@ -282,6 +215,8 @@ static void exec(struct needs *n, const void *request)
         NEED_ALL(RUN, AGENT);
     else
         NEED(RUN, SERVICE, service_of(n, r->instance));
+    if (r->connect)
+        needs_forward(n, r->instance, r->connect);
 }
 
 static void check_now(struct needs *n, const void *request)
@@ -346,7 +281,7 @@ static void bus(struct needs *n, const void *request)
     const struct service_spec *spec = s ? service_spec(all, s) : NULL;
 
     if (spec)
-        spec_needs(n, spec);
+        needs_bus_key(n, spec);
     else if (r->service.len || !n->who->token)
         NEED_ALL(RUN, ANY);
 }
@@ -364,7 +299,7 @@ static void change_volume(struct needs *n, const void *request)
     const struct change_volume *r = request;
 
     if (r->name.len)
-        volume_needs(n, r->name, r->stack);
+        needs_volume(n, r->name, r->stack);
     if (r->stack.len || !r->name.len)
         NEED(RUN, STACK, r->stack);
 }
@@ -391,6 +326,41 @@ static void resolve_images(struct needs *n, const void *request)
         if (bytes_starts(r->references[i], bytes_str("oci:")))
             NEED_ALL(RUN, NODE);
     }
+}
+
+static void get_pushed(struct needs *n, const void *request)
+{
+    const struct get_pushed *r = request;
+
+    put_blob(n, &(struct put_blob){.stack = r->stack, .service = r->service});
+    for (uint32_t i = 0; i < r->names_n; i++)
+        needs_pushed_image(n, r->names[i]);
+}
+
+/* A tag of the cluster decides what the services of every team get. */
+static void change_pushed(struct needs *n, struct bytes reference)
+{
+    if (image_reference_owner(reference).name.len) {
+        needs_pushed_image(n, reference);
+        return;
+    }
+    NEED_ALL(RUN, SERVICE);
+    NEED_ALL(RUN, STACK);
+}
+
+static void push_image(struct needs *n, const void *request)
+{
+    change_pushed(n, ((const struct push_image *)request)->reference);
+}
+
+static void put_layer(struct needs *n, const void *request)
+{
+    change_pushed(n, ((const struct put_layer *)request)->reference);
+}
+
+static void untag_image(struct needs *n, const void *request)
+{
+    change_pushed(n, ((const struct untag_image *)request)->reference);
 }
 
 /* ---- the rest ---- */
@@ -537,6 +507,10 @@ static const struct line lines[] = {
     BY(CHANGE_VOLUME, change_volume),
     BY(PUT_BLOB, put_blob),
     BY(RESOLVE_IMAGES, resolve_images),
+    BY(GET_PUSHED, get_pushed),
+    BY(PUSH_IMAGE, push_image),
+    BY(PUT_LAYER, put_layer),
+    BY(UNTAG_IMAGE, untag_image),
     FREE(GET_GRAPH),
 
     FREE(PING),
@@ -549,6 +523,16 @@ static const struct line lines[] = {
     ALL(RESET_VOTERS, RUN, CLUSTER),
     ALL(GET_ROTATION, SEE, CLUSTER),
     ALL(PUT_ROTATION, GRANT, CLUSTER),
+    ALL(GET_IMAGES, SEE, SERVICE),
+    ALL(PRUNE_IMAGES, RUN, NODE),
+    ALL(GET_INGRESS, SEE, CLUSTER),
+    ALL(PUT_INGRESS, RUN, CLUSTER),
+    FREE(GET_CERTIFICATES),
+    ALL(GET_HTTPS, SEE, CLUSTER),
+    ALL(ENABLE_HTTPS, RUN, CLUSTER),
+    ALL(DISABLE_HTTPS, RUN, CLUSTER),
+    ALL(RETRY_CERTIFICATES, RUN, CLUSTER),
+    ALL(PUT_HTTPS_DNS, RUN, ANY), /* a provider gets any secret, and may be any program */
 
     ALL(GET_AUDIT, READ, ACCESS),
     ALL(GET_AUDIT_HEADS, READ, ACCESS),
@@ -559,7 +543,7 @@ static const struct line lines[] = {
     ALL(GET_IMPACT, SEE, CLUSTER),
     ALL(GET_GRAPH_VERSIONS, SEE, CLUSTER),
     ALL(GET_GRAPH_DIFF, SEE, CLUSTER),
-    ALL(GET_COMMANDS, SEE, CLUSTER),
+    BY(GET_COMMANDS, commands),
     ALL(GET_EVENTS, SEE, CLUSTER),
     BY(GET_CONFLICTS, conflicts),
     ALL(GET_ALERTS, SEE, CLUSTER),

@@ -1,5 +1,6 @@
 /* Roles are put, removed and listed. */
 #include "auth/access_text.h"
+#include "base/name_index.h"
 #include "control/access/access_requests.h"
 #include "control/catalog/name_rules.h"
 #include "control/catalog/realm_rows.h"
@@ -85,22 +86,13 @@ static bool write_changes(struct access_ask *a, const struct role_change *change
 
 /* ---- put ---- */
 
-static bool is_among(const struct put_roles *r, uint32_t n, struct bytes name)
+/* NULL, or why this role cannot be. `requested` has the first role of each name in the request. */
+static const char *vet(struct access_ask *a, const struct name_index *requested,
+                       const struct role_row *role)
 {
-    uint32_t i = 0;
-
-    while (i < n && !bytes_equal(r->roles[i].name, name))
-        i++;
-    return i < n;
-}
-
-/* NULL, or why the role at this place of the request cannot be. */
-static const char *vet(struct access_ask *a, const struct put_roles *r, uint32_t at)
-{
-    const struct role_row *role = &r->roles[at];
     const char *why = access_check_role_name(role->name);
 
-    if (!why && is_among(r, at, role->name))
+    if (!why && name_index_find(requested, role->name) != role)
         why = "it is there twice";
     for (uint32_t i = 0; !why && i < role->rules_n; i++) {
         if (role->rules[i].on.kind == OBJECT_KIND_STACK &&
@@ -109,7 +101,7 @@ static const char *vet(struct access_ask *a, const struct put_roles *r, uint32_t
     }
     for (uint32_t i = 0; !why && i < role->includes_n; i++) {
         if (!rolebook_knows_role(&a->context->rolebook, role->includes[i]) &&
-            !is_among(r, r->roles_n, role->includes[i]))
+            !name_index_find(requested, role->includes[i]))
             why = arena_printf(&a->mem, "there is no role " BYTES_FMT " to include",
                                BYTES_ARG(role->includes[i]));
     }
@@ -136,9 +128,12 @@ void roles_put(struct access_ask *a, const void *request)
     const struct put_roles *r = request;
     struct role_change *changes = arena_array(&a->mem, r->roles_n, sizeof(*changes));
     uint32_t count = a->context->rolebook.roles_n;
+    struct name_index requested = {0};
 
+    for (uint32_t i = 0; i < r->roles_n; i++)
+        (void)name_index_add(&requested, r->roles[i].name, &r->roles[i], &a->mem);
     for (uint32_t i = 0; i < r->roles_n; i++) {
-        const char *why = vet(a, r, i);
+        const char *why = vet(a, &requested, &r->roles[i]);
 
         if (why) {
             turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "role " BYTES_FMT ": %s",

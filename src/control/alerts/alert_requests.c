@@ -1,6 +1,7 @@
 #include "control/alerts/alert_requests.h"
 
 #include "base/duration.h"
+#include "base/name_index.h"
 #include "control/alerts/alert_list.h"
 #include "control/alerts/misnamed.h"
 #include "control/alerts/rules.h"
@@ -292,8 +293,10 @@ void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
 }
 
 /* Of what whoever writes YAML cannot get wrong, but a program can. */
-static const char *what_is_wrong(const struct alert_rules *rules)
+static const char *what_is_wrong(const struct alert_rules *rules, struct arena *mem)
 {
+    struct name_index names = {0};
+
     for (uint32_t i = 0; i < rules->receivers_n; i++) {
         const struct alert_receiver *r = &rules->receivers[i];
 
@@ -310,10 +313,8 @@ static const char *what_is_wrong(const struct alert_rules *rules)
         }
     }
     for (uint32_t i = 0; i < rules->rules_n; i++) {
-        for (uint32_t k = 0; k < i; k++) {
-            if (bytes_equal(rules->rules[k].name, rules->rules[i].name))
-                return "two rules have one name";
-        }
+        if (name_index_add(&names, rules->rules[i].name, &rules->rules[i], mem))
+            return "two rules have one name";
     }
     return NULL;
 }
@@ -362,7 +363,7 @@ void alert_put_rules(struct context *c, struct turn *t, const struct incoming *i
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                   "there is no receiver " BYTES_FMT " to be kept: give its webhook or mail address",
                   BYTES_ARG(missing));
-    else if ((wrong = what_is_wrong(&request.rules)))
+    else if ((wrong = what_is_wrong(&request.rules, &mem)))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", wrong);
     else if (is_ready(c, t, in))
         reply(t, in,

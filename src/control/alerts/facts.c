@@ -3,9 +3,11 @@
 #include "base/mem.h"
 #include "control/alerts/heal_rows.h"
 #include "control/alerts/judge.h"
+#include "control/alerts/shared_user.h"
 #include "control/audit/audit.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/bus_series.h"
+#include "control/catalog/certificate_rows.h"
 #include "control/catalog/realm_rows.h"
 #include "control/endpoints/mesh_trials.h"
 #include "control/placement/place.h"
@@ -15,7 +17,7 @@
 #include <string.h>
 
 #define ONE             1000u /* counts are in thousandths */
-#define OF_SERVICE      5u    /* figures of each service */
+#define OF_SERVICE      8u    /* figures of each service */
 #define OF_DAEMON       8u
 #define OF_BUS          1u
 #define UNMENDED_MAX    64u
@@ -147,7 +149,21 @@ static void tell_trial(struct gathering *g, const struct catalog *c, const struc
              ONE, FIGURE_UNIT_COUNT);
 }
 
-static void tell_services(struct gathering *g, const struct catalog *c, const struct state *state)
+/* Of its names, the worst. */
+static void tell_certificates(struct gathering *g, const struct catalog *c, const struct turn *t,
+                              const struct service *s)
+{
+    struct certificate_age age;
+
+    if (!certificate_age_of(&age, c, t->state, s, t->wall_us / KITH_MS))
+        return;
+    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/https_left", BYTES_ARG(s->row.name)),
+         (uint64_t)age.left_ms * KITH_MS, FIGURE_UNIT_MS);
+    tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/https_used", BYTES_ARG(s->row.name)),
+         (uint64_t)age.used_permille * (ONE / 10), FIGURE_UNIT_PERCENT);
+}
+
+static void tell_services(struct gathering *g, const struct catalog *c, const struct turn *t)
 {
     const struct service *s;
 
@@ -159,8 +175,27 @@ static void tell_services(struct gathering *g, const struct catalog *c, const st
             tell_job(g, c, s);
         } else {
             tell_service(g, c, s);
-            tell_trial(g, c, state, s);
+            tell_trial(g, c, t->state, s);
+            tell_certificates(g, c, t, s);
         }
+    }
+}
+
+/* Also of stopped services, whose data are as readable. */
+static void tell_shared_users(struct gathering *g, const struct context *c)
+{
+    struct teams teams = shared_user_teams(&c->catalog, &c->rolebook, g->mem);
+    const struct service *s;
+
+    if (!teams.roles_n)
+        return;
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (service_kept(&c->catalog, s) && place_coordinates(&c->catalog, &s->id) &&
+            shared_user_is_exposed(&teams, &c->catalog, s))
+            tell(g,
+                 arena_printf(g->mem, "service/" BYTES_FMT "/shared_user", BYTES_ARG(s->row.name)),
+                 ONE, FIGURE_UNIT_COUNT);
     }
 }
 
@@ -272,7 +307,8 @@ const struct figure *facts_now(const struct facts *f, const struct context *c, c
     tell(&g, SERIES_AUDIT, c->audit->failing ? ONE : 0, FIGURE_UNIT_COUNT);
     tell(&g, SERIES_MAJORITY, lacks_majority(&c->catalog) ? ONE : 0, FIGURE_UNIT_COUNT);
     tell_breaks(&g, c, t);
-    tell_services(&g, &c->catalog, t->state);
+    tell_services(&g, &c->catalog, t);
+    tell_shared_users(&g, c);
     tell_growth(&g, &c->catalog, t->state);
     tell_members(&g, &c->catalog);
     tell_unmended(&g, &c->catalog, t->state);

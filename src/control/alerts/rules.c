@@ -138,6 +138,23 @@ static const struct alert_rule defaults[] = {
      .advice = TEXT(
          "`kith why SERVICE -a {subject}`, of a service with `ingress:`, says which. It is read once its file "
          "is whole.")},
+    {.name = TEXT("https-expiring"),
+     .series = TEXT("service/*/https_used"),
+     .when = TEXT("service/*/https_used > 83 %"),
+     .value = 83 * WHOLE,
+     .unit = FIGURE_UNIT_PERCENT,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("a certificate of {subject} has less than a sixth of its lifetime left"),
+     .advice = TEXT(
+         "`kith why {subject}` shows why it was not renewed. Replace a certificate of your own with `kith secret set`.")},
+    {.name = TEXT("shared-user"),
+     .series = TEXT("service/*/shared_user"),
+     .when = TEXT("service/*/shared_user > 0"),
+     .says =
+         TEXT("service {subject} runs as the shared default user, and a limited role may run it"),
+     .advice =
+         TEXT("That role can read the data of all services with this user. Have its team apply "
+              "{subject} again, or apply it with `user: auto`.")},
     {.name = TEXT("audit-unwritten"),
      .series = TEXT("kith/audit_unwritten"),
      .when = TEXT("kith/audit_unwritten > 0 for 30s"),

@@ -101,18 +101,29 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
         .path = TEXT("authority.pem"), .text = TEXT("${messages.authority}")                       \
     }
 
-#define FILES_N 6
+#define MONITOR_PATH "/${messages.password}"
+#define HEALTH_PAGE  "/healthz?js-enabled-only=true"
+#define MONITOR      "include \"" BUS_MONITOR_FILE "\"\n"
+
+/* The last one is left out with BUS_OPEN_MONITOR. */
+#define FILES_N 7
 #define FILES(conf)                                                                                \
     {                                                                                              \
-        {.path = TEXT("nats.conf"), .text = TEXT(conf)}, REST                                      \
+        {.path = TEXT("nats.conf"), .text = TEXT(conf)}, REST,                                     \
+        {                                                                                          \
+            .path = TEXT(BUS_MONITOR_FILE),                                                        \
+            .text = TEXT("http_base_path: \"" MONITOR_PATH "\"\n"), .mode = 0600                   \
+        }                                                                                          \
     }
 #define BY_DOORS(conf)                                                                             \
+    FILES(conf), FILES(conf DOOR(BUS_MQTT)), FILES(conf DOOR(BUS_WEBSOCKET)),                      \
+        FILES(conf DOOR(BUS_MQTT) DOOR(BUS_WEBSOCKET))
+#define VARIANTS(conf)                                                                             \
     {                                                                                              \
-        FILES(conf), FILES(conf DOOR(BUS_MQTT)), FILES(conf DOOR(BUS_WEBSOCKET)),                  \
-            FILES(conf DOOR(BUS_MQTT) DOOR(BUS_WEBSOCKET))                                         \
+        BY_DOORS(MONITOR conf), BY_DOORS(conf)                                                     \
     }
-static const struct file_spec alone[][FILES_N] = BY_DOORS(CONF(ALONE)),
-                              together[][FILES_N] = BY_DOORS(CONF(TOGETHER) CLUSTER);
+static const struct file_spec alone[][FILES_N] = VARIANTS(CONF(ALONE)),
+                              together[][FILES_N] = VARIANTS(CONF(TOGETHER) CLUSTER);
 
 #define COUNT(items) (sizeof(items) / sizeof(*(items)))
 
@@ -146,13 +157,15 @@ static void open_ports(struct service_spec *ret, unsigned doors)
 
 void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors)
 {
+    bool open = doors & BUS_OPEN_MONITOR;
+
     *ret = (struct service_spec){
         .name = bytes_str(BUS_SERVICE),
         .count = servers,
         .argv = argv,
         .argv_n = COUNT(argv),
         .check = {.kind = CHECK_KIND_HTTP,
-                  .path = bytes_str("/healthz?js-enabled-only=true"),
+                  .path = bytes_str(open ? HEALTH_PAGE : MONITOR_PATH HEALTH_PAGE),
                   .port = bytes_str("http"),
                   .every_ms = 1000,
                   .timeout_ms = 500,
@@ -168,13 +181,13 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned doors
         .liveness = servers > 1 ? &keeps_together : NULL,
         .data = DATA_KIND_STATE,
         .files = servers > 1 ? together[doors] : alone[doors],
-        .files_n = FILES_N,
+        .files_n = open ? FILES_N - 1 : FILES_N,
         .bus = {.uses = true, .streams = meter_sees, .streams_n = COUNT(meter_sees)},
         .require = require,
         .require_n = COUNT(require),
         .apart = true,
     };
-    open_ports(ret, doors);
+    open_ports(ret, doors & BUS_DOORS);
 }
 
 const struct check_spec *bus_service_keep_grown(void)
@@ -182,7 +195,7 @@ const struct check_spec *bus_service_keep_grown(void)
     return &keeps_alone;
 }
 
-/* It begins as root, whose the daemon's socket is, and is nobody soon. Two at a time would deliver twice. */
+/* It is root only until it has connected to the daemon's socket. Two at a time would deliver twice. */
 void bus_service_fill_bridge(struct service_spec *ret)
 {
     static const struct bytes words[] = {TEXT("kith-bus"), TEXT("messages"), TEXT("bridge")};

@@ -23,6 +23,13 @@
 #define BUS_DOORS          3u               /* all of them */
 #define BUS_DOORS_TAG      "messages-doors" /* mqtt, websocket, or both with a comma between */
 
+/* NATS's monitor has no authentication, so its pages are below a secret path, which is in this file of each server.
+ * Hosts below BUS_MONITOR_LEVEL cannot check such a server: with them, BUS_OPEN_MONITOR is added to the doors. */
+#define BUS_MONITOR_LEVEL 4 /* feature level */
+#define BUS_MONITOR_FILE  "monitor.conf"
+#define BUS_OPEN_MONITOR  4u
+#define BUS_VARIANTS      (BUS_DOORS | BUS_OPEN_MONITOR)
+
 unsigned bus_door_named(struct bytes name); /* 0: there is none of this name */
 unsigned bus_doors_read(struct bytes tag);  /* what it does not know is passed over */
 

@@ -36,7 +36,7 @@ static uint32_t count_hosts(const struct context *c)
 static unsigned find_doors(const struct context *c)
 {
     const struct members *all = c->catalog.members;
-    unsigned ret = 0;
+    unsigned ret = members_feature(all) < BUS_MONITOR_LEVEL ? BUS_OPEN_MONITOR : 0;
 
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
         if (m->state != MEMBER_STATE_LEFT && m->row && carries(m))
@@ -48,7 +48,7 @@ static unsigned find_doors(const struct context *c)
 /* The servers run as Kith has them run, but with other ways in. */
 static bool has_other_doors(const struct service_spec *is, unsigned doors)
 {
-    for (unsigned other = 0; is && other <= BUS_DOORS; other++) {
+    for (unsigned other = 0; is && other <= BUS_VARIANTS; other++) {
         struct service_spec spec;
 
         bus_service_fill(&spec, is->count, other);

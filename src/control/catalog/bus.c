@@ -6,11 +6,17 @@
 #include "control/catalog/function_text.h"
 #include "control/catalog/values.h"
 #include "state/hash.h"
+#include "wire/config_rules.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define HOLDER_BYTES                                                                               \
     512u /* of a user's two lines beside its rights, and of the end of the accounts */
+
+/* For the users of all services together. The rest is for the server's own settings. */
+#define SERVICES_BYTES (FILE_SPEC_TEXT_MAX - 8192u)
+#define KEYS_BYTES     128u /* of a user's key and password */
 
 /* What is asked of servers about a stream, whose name is in place of the % or else at the end. No wildcard stands
  * before it: that would let a consumer of the same name be made on any other stream. */
@@ -252,6 +258,97 @@ static void print_service(struct buf *out, const struct key32 *bus, const struct
     buf_str(out, "}\n");
 }
 
+/* NULL: the service has no user. */
+static const struct service_spec *user_spec(const struct catalog *c, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(c, s);
+
+    return spec && spec->bus.uses && s->row.desired != DESIRED_REMOVED ? spec : NULL;
+}
+
+struct user_size {
+    size_t bytes;
+    struct bytes name;
+};
+
+static int compare_sizes(const void *a, const void *b)
+{
+    const struct user_size *x = a, *y = b;
+
+    if (x->bytes != y->bytes)
+        return x->bytes < y->bytes ? -1 : 1;
+    return bytes_compare(x->name, y->name);
+}
+
+static struct user_size measure(const struct service_spec *spec, bool mqtt)
+{
+    struct buf text = {0};
+
+    print_service(&text, /* bus= */ NULL, spec, mqtt);
+    struct user_size size = {text.len + KEYS_BYTES, spec->name};
+
+    buf_deinit(&text);
+    return size;
+}
+
+/* The smallest user that does not fit into the file; 0 bytes: all fit. The largest are excluded, because they are the
+ * cause. */
+static struct user_size first_too_large(const struct catalog *c, bool mqtt)
+{
+    const struct service *s;
+    struct buf all = {0};
+    struct user_size found = {0};
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (!user_spec(c, s))
+            continue;
+        struct user_size size = measure(user_spec(c, s), mqtt);
+
+        buf_append(&all, &size, sizeof(size));
+    }
+    struct user_size *sizes = (void *)all.data;
+    size_t n = all.len / sizeof(*sizes), sum = 0;
+
+    if (n > 1)
+        qsort(sizes, n, sizeof(*sizes), compare_sizes);
+    for (size_t i = 0; i < n && !found.bytes; i++) {
+        if ((sum += sizes[i].bytes) > SERVICES_BYTES)
+            found = sizes[i];
+    }
+    buf_deinit(&all);
+    return found;
+}
+
+/* An earlier release stored any subject that a client sent without a file. */
+static bool is_excluded(const struct service_spec *spec, const struct user_size *too_large,
+                        bool mqtt, struct buf *why)
+{
+    if (!config_rules_bus(spec, why))
+        return true;
+    if (!too_large->bytes)
+        return false;
+    struct user_size size = measure(spec, mqtt);
+
+    if (compare_sizes(&size, too_large) < 0)
+        return false;
+    buf_str(
+        why,
+        "the permissions of all services exceed the size of the server's configuration, and its own are among "
+        "the largest; use wildcards or fewer streams under `messages`");
+    return true;
+}
+
+bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *why)
+{
+    if (!user_spec(c, s))
+        return false;
+    bool mqtt = speaks_mqtt(c);
+    struct user_size too_large = first_too_large(c, mqtt);
+
+    return is_excluded(user_spec(c, s), &too_large, mqtt, why);
+}
+
 /* One for whom the file has no room is left out, and may do nothing. */
 static void print_holder(struct buf *out, const struct key32 *bus, const struct bus_user *u,
                          bool mqtt)
@@ -273,6 +370,8 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
 {
     const struct service *s;
     bool mqtt = speaks_mqtt(c);
+    struct user_size too_large = bus ? first_too_large(c, mqtt) : (struct user_size){0};
+    struct buf why = {0};
 
     buf_str(out, "accounts {\n  APP: {jetstream: enabled, users: [\n");
     print_user(out, bus, bytes_str(BUS_OPERATOR));
@@ -283,11 +382,12 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
     }
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = service_spec(c, s);
+        const struct service_spec *spec = user_spec(c, s);
 
-        if (spec && spec->bus.uses && s->row.desired != DESIRED_REMOVED)
+        if (spec && !is_excluded(spec, &too_large, mqtt, &why))
             print_service(out, bus, spec, mqtt);
     }
+    buf_deinit(&why);
     for (uint32_t i = 0; i < c->bus_users.count; i++)
         print_holder(out, bus, &c->bus_users.items[i], mqtt);
     buf_str(out, "  ]}\n}\n");

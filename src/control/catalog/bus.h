@@ -41,6 +41,10 @@ bool bus_stream_may_cross(struct bytes name);
  * that (proto/client.toml). All is in mem. */
 struct bytes bus_user_describe(struct bus_user *u, const struct bus_rights *r, struct arena *mem);
 
+/* Whether the service is left out of the accounts, so that the server accepts those of all others. Appends the
+ * reason. */
+bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *why);
+
 /* Whether a specification may have ${messages.WHAT} in it. */
 bool bus_value_known(const struct service_spec *spec, struct bytes what);
 void bus_value_print(struct buf *out, const struct values *v, struct bytes what);

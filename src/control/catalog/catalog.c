@@ -129,7 +129,7 @@ static void service_free(struct catalog *c, struct service *s)
     if (s->touched)
         untouch(c, s);
     mentions_clear(c, s);
-    specs_forget(c->specs);
+    specs_forget(c->specs, s->contents[1]);
     content_release(s->contents[0]);
     content_release(s->contents[1]);
     slots_due_free(s->due);
@@ -143,6 +143,7 @@ void catalog_deinit(struct catalog *c)
 
     while ((s = sorted_list_at(&c->services, (struct sorted_list_place){0})) != NULL)
         service_free(c, s);
+    ingress_claims_free(c->ingress);
     sorted_list_deinit(&c->services);
     ulid_index_deinit(&c->by_id);
     names_deinit(&c->names);
@@ -228,6 +229,7 @@ static void name_moved(struct catalog *c, struct bytes name)
 {
     for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
         mentions_edges(c, m->service);
+        ingress_claims_touch(c, m->service);
         touch_all(c, m->service);
     }
 }
@@ -269,11 +271,12 @@ static void take_rows(struct catalog *c, struct service *s, const struct service
     s->stirred = 0; /* it may have another name now */
     s->stated =
         spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};
-    specs_forget(c->specs);
+    specs_forget(c->specs, s->contents[1]);
     hold_content(&s->contents[0], s->known ? content_of(&rows->service) : NULL);
     hold_content(&s->contents[1], spec ? content_of(&rows->spec) : NULL);
     if (s->known)
         mentions_set(s, spec);
+    ingress_claims_set(c, s, s->row.desired == DESIRED_REMOVED ? NULL : spec);
 }
 
 /* Reads everything that is held of the service itself again. */
@@ -439,6 +442,16 @@ void catalog_doubt(struct catalog *c, const struct state *state, const struct ul
         if (i)
             i->doubted = on && !used;
     }
+}
+
+void catalog_linger(struct catalog *c, const struct ulid *node, const struct ulid *id, bool on)
+{
+    struct instance *i = catalog_instance(c, node, id);
+
+    if (!i || i->lingers == on)
+        return;
+    i->lingers = on;
+    stir(c, i->service);
 }
 
 void catalog_deciders(struct catalog *c)

@@ -12,6 +12,7 @@
  * index of its own, since a registry of 172,000 instances cannot be walked each time.
  */
 #include "base/ulid_index.h"
+#include "control/catalog/ingress_claims.h"
 #include "control/catalog/instances.h"
 #include "control/catalog/leases.h"
 #include "control/catalog/lookup_changes.h"
@@ -104,6 +105,7 @@ struct catalog {
     struct sorted_list instances; /* of all hosts, by the hash of their keys */
     struct here_tree here;        /* placements on this host, and of slots that move to it */
     struct leases leases;
+    struct ingress_claims *ingress; /* NULL until a service has an ingress name */
     uint64_t
         given; /* counts up with whatever may change what hosts are to have, see tally_keep() */
     struct voters voters;
@@ -161,6 +163,8 @@ void catalog_row(struct catalog *c, const struct state *state, const struct row 
 /* A host that was lost is back with another daemon. What was not used until now counts again when that one speaks of
  * it, or when the doubt ends. */
 void catalog_doubt(struct catalog *c, const struct state *state, const struct ulid *node, bool on);
+/* An instance of this host has left lookups and waits out `stop.after`. The next change of its row ends that, too. */
+void catalog_linger(struct catalog *c, const struct ulid *node, const struct ulid *id, bool on);
 /* Others may decide for services than did. */
 void catalog_deciders(struct catalog *c);
 /* A member came or went: what runs there counts, or does not count any more. */

@@ -53,6 +53,7 @@ struct instance {
     bool given_up : 1, yields : 1, young : 1, renews : 1;
     bool done : 1, succeeded : 1; /* it ended by itself for good, and with status 0 */
     uint8_t doubted : 1;          /* not by its row: see catalog_doubt() */
+    uint8_t lingers : 1;          /* not by its row: see catalog_linger() */
 };
 
 _Static_assert(sizeof(struct instance) <= 24, "there are hundreds of thousands");

@@ -321,6 +321,15 @@ bool lost_is_fresh(const struct lost *l, const struct ulid *host)
 
 /* ---- the larger part ---- */
 
+size_t lost_since(const struct lost *l, kith_time since_us)
+{
+    size_t count = 0;
+
+    for (size_t k = 0; k < l->hosts_n; k++)
+        count += l->hosts[k].lost_us > since_us;
+    return count;
+}
+
 bool lost_is_half(struct lost *l, struct turn *t, const struct members *members,
                   const struct ulid *host, kith_time *at_us)
 {

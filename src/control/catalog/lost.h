@@ -110,6 +110,9 @@ enum answer lost_ask(struct lost *l, struct turn *t, const struct member *host, 
 bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *ret_news);
 void lost_time(struct lost *l, kith_time now_us); /* forgets what nobody wants */
 
+/* How many of the hosts that are lost now were lost after that time. */
+size_t lost_since(const struct lost *l, kith_time since_us);
+
 /* Whether those alive are at least half of those that were alive LOST_WINDOW before this host was lost, without those
  * that left and those whose host answers: so this peer's part of the cluster is no small one that was cut off.
  * Never within LOST_REUNION after another one came back, which this one may be about to do, too. */

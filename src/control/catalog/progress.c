@@ -80,10 +80,15 @@ uint32_t progress_well(const struct catalog *c, const struct service *s)
     return well;
 }
 
+static uint64_t values_wanted(const struct catalog *c, const struct service_spec *spec)
+{
+    return spec && spec->on_change == ON_CHANGE_RESTART ? values_hash(c, spec) : 0;
+}
+
 static void count_well(const struct catalog *c, const struct service *s, struct progress *ret)
 {
     const struct service_spec *spec = service_spec(c, s);
-    uint64_t values = spec && spec->on_change == ON_CHANGE_RESTART ? values_hash(c, spec) : 0;
+    uint64_t values = values_wanted(c, spec);
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
@@ -95,6 +100,25 @@ static void count_well(const struct catalog *c, const struct service *s, struct 
         else if (!ret->next && node_lives(c, instance_node(i)))
             ret->next = i;
     }
+}
+
+uint32_t progress_rank(const struct catalog *c, const struct service *s,
+                       const struct ulid *instance)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    uint64_t values = values_wanted(c, spec);
+    uint32_t rank = 0;
+    struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!is_well_placed(c, s, i) || is_current(c, s, i, spec, values) ||
+            !node_lives(c, instance_node(i)))
+            continue;
+        if (ulid_equal(instance_id(i), instance))
+            return rank;
+        rank++;
+    }
+    return PROGRESS_NO_RANK;
 }
 
 /* What was there has done its work, whatever became of the host. */

@@ -25,6 +25,16 @@ struct progress {
 void progress_look(const struct catalog *c, const struct service *s, struct progress *ret);
 /* The slots that are well alone, which is most of the time all that is asked. */
 uint32_t progress_well(const struct catalog *c, const struct service *s);
+/* How many of those that are healthy and behind come before this one: 0 for `next`. */
+#define PROGRESS_NO_RANK (UINT32_MAX / 2) /* it is not one of them */
+uint32_t progress_rank(const struct catalog *c, const struct service *s,
+                       const struct ulid *instance);
+/* Of several slots only `next` is healthy. */
+static inline bool progress_hangs_on_one(const struct progress *p)
+{
+    return p->wanted > 1 && p->well == 1 && p->next;
+}
+
 /* All that is wanted is so, and nothing else of it runs. */
 bool progress_settled(const struct catalog *c, const struct service *s, const struct progress *p);
 

@@ -123,6 +123,8 @@ static bool precedes(const struct instance *a, const struct instance *b)
         return healthy_a;
     int64_t ms_a = started_ms(a), ms_b = started_ms(b);
 
+    if (a->renews && b->renews && ms_a != ms_b) /* a third version came: the second one serves */
+        return ms_a > ms_b;
     return ms_a != ms_b ? ms_a < ms_b : ulid_compare(instance_id(a), instance_id(b)) < 0;
 }
 
@@ -184,6 +186,17 @@ bool service_kept(const struct catalog *c, const struct service *s)
 bool service_active(const struct catalog *c, const struct service *s)
 {
     return s->row.desired == DESIRED_RUNNING && service_kept(c, s);
+}
+
+bool service_holds(const struct catalog *c, const struct service *user, const struct service *s)
+{
+    const struct service_spec *spec = service_needs(c, user, s) ? service_spec(c, user) : NULL;
+
+    for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
+        if (!(spec->foreign_needs >> k & 1) && catalog_find(c, spec->needs[k]) == s)
+            return true;
+    }
+    return false;
 }
 
 bool service_is_placed_on(const struct service *s, const struct ulid *node)

@@ -54,6 +54,8 @@ const struct instance *slot_first(const struct catalog *c, const struct service 
 bool service_kept(const struct catalog *c, const struct service *s);
 /* It is to run: kept, and not stopped. */
 bool service_active(const struct catalog *c, const struct service *s);
+/* `user` needs `s`, and its author may run `s`: only then does a stop of `s` wait for it. */
+bool service_holds(const struct catalog *c, const struct service *user, const struct service *s);
 /* Whether a slot of it has this host. */
 bool service_is_placed_on(const struct service *s, const struct ulid *node);
 bool service_every_host(const struct service *s);

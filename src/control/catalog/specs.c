@@ -4,14 +4,17 @@
 #include "base/variables.h"
 #include "control/catalog/spec_fields.h"
 
-#include <string.h>
+#define SLOTS_FIRST 64u
+#define KEPT_MAX    65536u /* bytes that are kept from step to step */
 
-#define NOTED    64u    /* of so many is known where they were decoded */
-#define KEPT_MAX 65536u /* bytes that are kept from step to step */
+struct decoded {
+    const struct content *of;        /* NULL: the slot is free */
+    const struct service_spec *spec; /* NULL: it is to be decoded */
+};
 
 struct specs {
-    const struct content *of[NOTED]; /* by their address */
-    const struct service_spec *at[NOTED];
+    struct decoded *slots; /* in mem; a hash table by address, at most half full */
+    size_t slots_n, used_n;
     struct arena mem;
     const struct service_spec *lent;
 };
@@ -27,16 +30,41 @@ void specs_free(struct specs *s)
     mem_free(s);
 }
 
-void specs_forget(struct specs *s)
+/* Its slot, or the free one that it would get. */
+static struct decoded *find(const struct specs *s, const struct content *of)
 {
-    memset(s->of, 0, sizeof(s->of));
+    size_t k = (size_t)((uint64_t)(uintptr_t)of * UINT64_C(0x9e3779b97f4a7c15) >> 32);
+
+    for (k &= s->slots_n - 1; s->slots[k].of && s->slots[k].of != of;)
+        k = (k + 1) & (s->slots_n - 1);
+    return &s->slots[k];
+}
+
+static void grow(struct specs *s)
+{
+    const struct decoded *former = s->slots;
+    size_t former_n = s->slots_n;
+
+    s->slots_n = former_n ? 2 * former_n : SLOTS_FIRST;
+    s->slots = arena_array(&s->mem, s->slots_n, sizeof(*s->slots));
+    for (size_t k = 0; k < former_n; k++) {
+        if (former[k].of)
+            *find(s, former[k].of) = former[k];
+    }
+}
+
+void specs_forget(struct specs *s, const struct content *of)
+{
+    if (of && s->slots_n)
+        find(s, of)->spec = NULL;
 }
 
 void specs_rest(struct specs *s)
 {
     if (s->mem.used_bytes <= KEPT_MAX)
         return;
-    specs_forget(s);
+    s->slots = NULL;
+    s->slots_n = s->used_n = 0;
     arena_deinit(&s->mem);
 }
 
@@ -50,15 +78,17 @@ const struct service_spec *specs_decode(const struct content *of, struct arena *
 
 const struct service_spec *specs_get(struct specs *s, const struct content *of)
 {
-    size_t k = ((uintptr_t)of >> 4) % NOTED;
-
     if ((const void *)of == &s->lent)
         return s->lent;
-    if (s->of[k] != of) {
-        s->at[k] = specs_decode(of, &s->mem);
-        s->of[k] = of;
-    }
-    return s->at[k];
+    if (2 * s->used_n >= s->slots_n)
+        grow(s);
+    struct decoded *slot = find(s, of);
+
+    s->used_n += !slot->of;
+    slot->of = of;
+    if (!slot->spec)
+        slot->spec = specs_decode(of, &s->mem);
+    return slot->spec;
 }
 
 struct content *specs_lend(struct specs *s, const struct service_spec *spec)

@@ -2,7 +2,8 @@
 #define KITH_CONTROL_SPECS_H
 /*
  * Specifications decoded where they are used, and a few of them kept: decoded ones of all services would be 500 bytes
- * each, and a step asks for those of a few services, mostly the same as the one before.
+ * each, and a step asks for those of a few services, mostly the same as the one before. Within a
+ * step each is decoded once, however often a request goes over all services.
  */
 #include "state/content.h"
 #include "wire/gen/service.h"
@@ -16,8 +17,8 @@ void specs_free(struct specs *s);
  * specs_rest(), and as long as somebody holds the content. */
 const struct service_spec *specs_get(struct specs *s, const struct content *of);
 
-/* A content may be let go, and another come to stand in its place. */
-void specs_forget(struct specs *s);
+/* Before a content is released, because another one may get its address. `of` may be NULL. */
+void specs_forget(struct specs *s, const struct content *of);
 
 /* Between steps: frees what was decoded when it has become much. */
 void specs_rest(struct specs *s);

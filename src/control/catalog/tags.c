@@ -4,7 +4,7 @@
 
 bool tags_are_said(const struct service_spec *spec)
 {
-    return spec->require_n || spec->prefer_n || spec->over.len;
+    return spec->require_n || spec->prefer_n || spec->over.len || spec->container.architectures_n;
 }
 
 struct bytes tags_value(const struct member *host, struct bytes name)
@@ -21,13 +21,27 @@ static bool has(const struct member *host, const struct pair *tag)
     return bytes_equal(tags_value(host, tag->key), tag->value);
 }
 
+bool tags_allow_image(const struct member *host, const struct service_spec *spec)
+{
+    const struct container_spec *box = &spec->container;
+    const struct member_row *row = host ? host->row : NULL;
+    bool runs = !box->architectures_n || !row || !row->architecture.len;
+
+    for (uint32_t k = 0; !runs && k < box->architectures_n; k++) {
+        runs = bytes_equal(box->architectures[k], row->architecture);
+        for (uint32_t e = 0; !runs && e < row->emulates_n; e++)
+            runs = bytes_equal(box->architectures[k], row->emulates[e]);
+    }
+    return runs;
+}
+
 bool tags_allow(const struct member *host, const struct service_spec *spec)
 {
     uint32_t k = 0;
 
     while (k < spec->require_n && has(host, &spec->require[k]))
         k++;
-    return k == spec->require_n;
+    return k == spec->require_n && tags_allow_image(host, spec);
 }
 
 uint32_t tags_liked(const struct member *host, const struct service_spec *spec)

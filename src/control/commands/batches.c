@@ -1,8 +1,10 @@
 #include "control/commands/batches.h"
 
+#include "base/name_index.h"
 #include "control/commands/command_history.h"
 #include "control/commands/desire.h"
 #include "control/commands/dry_run.h"
+#include "control/commands/spec_claims.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
 #include "control/network/confining.h"
@@ -71,8 +73,9 @@ static bool can_wait(const struct change *change)
     }
 }
 
-/* What is wrong with a step; NULL: nothing. */
-static const char *fault_of(const struct submit_batch *batch, uint32_t k, struct arena *mem)
+/* What is wrong with a step; NULL: nothing. Adds its name to those of the earlier steps. */
+static const char *fault_of(const struct submit_batch *batch, uint32_t k,
+                            struct name_index *earlier, struct arena *mem)
 {
     const struct batch_step *step = &batch->steps[k];
 
@@ -86,13 +89,13 @@ static const char *fault_of(const struct submit_batch *batch, uint32_t k, struct
     if (step->deadline_ms > BATCH_DEADLINE_MAX / KITH_MS ||
         batch->deadline_ms > BATCH_DEADLINE_MAX / KITH_MS)
         return "a deadline is at most 7 days away";
-    if (step->name.len && batch_find(batch, step->name) < k)
-        return "another command has this name";
     for (uint32_t j = 0; j < step->after_n; j++) {
-        if (!step->after[j].len || batch_find(batch, step->after[j]) >= k)
+        if (!name_index_find(earlier, step->after[j]))
             return arena_printf(mem, "it comes after " BYTES_FMT ", which is no earlier command",
                                 BYTES_ARG(step->after[j]));
     }
+    if (step->name.len && name_index_add(earlier, step->name, step, mem))
+        return "another command has this name";
     for (uint32_t j = 0; j < step->depends_n; j++) {
         if (ulid_equal(&step->depends[j], &batch->id))
             return "it depends on its own batch";
@@ -102,6 +105,7 @@ static const char *fault_of(const struct submit_batch *batch, uint32_t k, struct
 
 static bool vet(struct draft *r, const struct submit_batch *batch)
 {
+    struct name_index earlier = {0};
     struct row row = {0};
     uint32_t open = 0;
 
@@ -116,7 +120,7 @@ static bool vet(struct draft *r, const struct submit_batch *batch)
     else if (open >= BATCHES_MAX)
         buf_printf(&r->text, "%u batches are not over yet: wait for one of them", open);
     for (uint32_t k = 0; k < batch->steps_n && !r->text.len; k++) {
-        const char *fault = fault_of(batch, k, &r->mem);
+        const char *fault = fault_of(batch, k, &earlier, &r->mem);
 
         if (fault)
             buf_printf(&r->text, "%s: %s", batch_step_name(batch, k, &r->mem), fault);
@@ -139,19 +143,30 @@ static bool is_contested(const struct submit_batch *batch, uint32_t k, struct by
     return false;
 }
 
+const struct service *batch_service(const struct catalog *c, const struct submit_batch *batch,
+                                    uint32_t k)
+{
+    const struct change *change = batch->steps[k].change;
+
+    return change && !is_contested(batch, k, change->service) ? catalog_named(c, change->service)
+                                                              : NULL;
+}
+
 static void bind_names(struct draft *r, struct submit_batch *batch)
 {
     struct batch_step *steps = arena_array(&r->mem, batch->steps_n, sizeof(*steps));
+    struct spec_claims claiming = {.catalog = &r->control->context.catalog,
+                                   .turn = r->turn,
+                                   .who = r->in->rights,
+                                   .mem = &r->mem};
 
     for (uint32_t k = 0; k < batch->steps_n; k++) {
-        const struct change *change = batch->steps[k].change;
-        const struct service *s = change && !is_contested(batch, k, change->service)
-                                      ? catalog_named(&r->control->context.catalog, change->service)
-                                      : NULL;
+        const struct service *s = batch_service(&r->control->context.catalog, batch, k);
 
         steps[k] = batch->steps[k];
-        steps[k].specs = confining_apply(&r->control->context.catalog, r->in, steps[k].specs,
-                                         steps[k].specs_n, &r->mem);
+        steps[k].specs = confining_apply(&r->control->context.catalog, r->turn, r->in,
+                                         steps[k].specs, steps[k].specs_n, &r->mem);
+        steps[k].specs = spec_claims_apply(&claiming, steps[k].specs, steps[k].specs_n);
         steps[k].service = s ? s->id : (struct ulid){0};
     }
     batch->steps = steps;

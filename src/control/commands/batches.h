@@ -26,6 +26,9 @@ bool batch_read(const struct state *state, const struct ulid *id, struct batch_r
 uint32_t batch_find(const struct submit_batch *batch, struct bytes name);
 /* For people: its name, or its number and what it does. In mem. */
 const char *batch_step_name(const struct submit_batch *batch, uint32_t k, struct arena *mem);
+/* The service that a step is bound to when the batch is submitted. NULL: its name is looked up when the step runs. */
+const struct service *batch_service(const struct catalog *c, const struct submit_batch *batch,
+                                    uint32_t k);
 /* When it has to be done, by the wall clock. */
 int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k);
 

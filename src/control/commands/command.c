@@ -9,6 +9,7 @@
 #include "control/commands/restart_instance.h"
 #include "control/commands/revert.h"
 #include "control/commands/revise.h"
+#include "control/commands/spec_claims.h"
 #include "control/commands/stale.h"
 #include "control/commands/stay.h"
 #include "control/commands/undo.h"
@@ -16,6 +17,7 @@
 #include "control/common/reply.h"
 #include "control/control_internal.h"
 #include "control/network/confining.h"
+#include "wire/image_reference.h"
 
 #define HALT_KEY     "halt"
 #define WARNINGS_MAX 4u /* in the answer to an apply: `kith refs` has all */
@@ -85,7 +87,9 @@ static bool warn_of(struct draft *r, const struct service_spec *spec, const stru
     const struct catalog *c = &r->control->context.catalog;
     const struct service *to = catalog_find(c, ref->name);
 
-    if (to ? bytes_equal(to->row.name, ref->name) : ref->optional)
+    if (to ? bytes_equal(to->row.name, ref->name) ||
+                 !vet_may(r->in->rights, ACCESS_RIGHT_SEE, to->row.name)
+           : ref->optional)
         return false;
     buf_printf(&r->text, "; warning: " BYTES_FMT " has " BYTES_FMT " under `%s:`, which ",
                BYTES_ARG(spec->name), BYTES_ARG(ref->name), ref->key);
@@ -96,7 +100,8 @@ static bool warn_of(struct draft *r, const struct service_spec *spec, const stru
     struct bytes near = references_nearest(c, ref->name, &r->mem);
 
     buf_str(&r->text, "is no service yet");
-    if (near.len && !bytes_equal(near, spec->name))
+    if (near.len && !bytes_equal(near, spec->name) &&
+        vet_may(r->in->rights, ACCESS_RIGHT_SEE, near))
         buf_printf(&r->text, " (did you mean " BYTES_FMT "?)", BYTES_ARG(near));
     return true;
 }
@@ -136,7 +141,8 @@ static void carry_out_apply(struct draft *r, const struct apply *request)
     struct deploy d = {0};
 
     if (may_have_names(r, request) &&
-        deploy_prepare(&d, &r->control->context, r->turn, request, r->services, &r->mem, &why) &&
+        deploy_prepare(&d, &r->control->context, r->turn, r->in->rights, request, r->services,
+                       &r->mem, &why) &&
         deploy_write_stacks(r, &d, &why)) {
         apply_all(r, &d.request);
         deploy_finish(r, &d);
@@ -177,11 +183,19 @@ void command_take_apply(struct control *c, struct turn *t, const struct incoming
 
         draft_service(&r, &id);
         draft_arg(&r, "service", request->specs[k].name);
+        if (request->specs[k].container.image.len)
+            draft_arg(
+                &r, "image",
+                image_reference_plain(image_reference_of(&request->specs[k].container, &r.mem)));
     }
     struct apply confined = *request;
 
     confined.specs =
-        confining_apply(&c->context.catalog, in, request->specs, request->specs_n, &r.mem);
+        confining_apply(&c->context.catalog, t, in, request->specs, request->specs_n, &r.mem);
+    confined.specs = spec_claims_apply(
+        &(struct spec_claims){
+            .catalog = &c->context.catalog, .turn = t, .who = in->rights, .mem = &r.mem},
+        confined.specs, confined.specs_n);
     if (draft_is_open(&r))
         carry_out_apply(&r, &confined);
     draft_deinit(&r);
@@ -304,7 +318,7 @@ static bool change_service(struct draft *r, const struct service *s, const struc
     case COMMAND_KIND_RESTART:
         return restart(r, s, request);
     case COMMAND_KIND_ROLLBACK:
-        return revise_back(r, s);
+        return revise_back(r, s, &request->version);
     case COMMAND_KIND_RENAME:
         if (!rename_vet(r, s, request->name))
             return false;

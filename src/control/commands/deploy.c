@@ -2,12 +2,14 @@
 
 #include "base/stack_names.h"
 #include "control/commands/desire.h"
+#include "control/commands/spec_claims.h"
 #include "control/commands/stay.h"
 #include "control/commands/vet_network.h"
 #include "control/commands/vet_secrets.h"
 #include "control/commands/vet_volumes.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
+#include "control/storage/pushed_tags.h"
 #include "pki/sealed.h"
 #include "wire/image_reference.h"
 #include "wire/text.h"
@@ -19,6 +21,7 @@ struct preparation {
     struct deploy *deploy;
     const struct context *c;
     struct turn *t;
+    const struct authority_subject *who;
     struct arena *mem;
     struct vet_error *err;
 };
@@ -182,8 +185,13 @@ static bool prepare_service(const struct preparation *p, struct service_spec *sp
         return refuse(p, spec->name, "this host is still receiving its specification: try again");
     if ((is && !may_replace(p, spec, is)) || !may_use_volumes(p, spec))
         return false;
+    pushed_tags_pin(p->t->state, spec, p->mem);
     if (is)
         keep_digest(&spec->container, &is->container, p->mem);
+    if (image_reference_is_pushed(spec->container.image) && !spec->container.digest.len &&
+        !image_reference_digest(spec->container.image).len)
+        return refuse(p, spec->name, "there is no image " BYTES_FMT ": push it with `kith push`",
+                      BYTES_ARG(spec->container.image));
     if (spec->stack.name.len)
         return join_stack(p, spec, is, bundle);
     return !spec->sealed.value.len || refuse(p, spec->name, "a sealed bundle needs a stack");
@@ -224,19 +232,20 @@ static struct stack_names members_of(const struct context *c, const struct turn 
     return ret;
 }
 
-/* False: a service of another stack, or of none, has one of them under `needs`. */
-static bool may_remove(const struct catalog *c, struct bytes stack, struct stack_names names,
-                       struct arena *mem, struct buf *why)
+/* False: a service of the caller's in another stack, or in none, has one of them under `needs`. */
+static bool may_remove(const struct catalog *c, const struct authority_subject *who,
+                       struct bytes stack, struct stack_names names, struct arena *mem,
+                       struct buf *why)
 {
     for (uint32_t k = 0; k < names.count; k++) {
-        struct graph_ids users =
-            vet_users(c, catalog_named(c, names.items[k]), /* remove= */ true, mem);
+        const struct service *s = catalog_named(c, names.items[k]);
+        struct graph_ids users = vet_users(c, s, /* remove= */ true, mem);
 
         for (size_t j = 0; j < users.count; j++) {
             const struct service *user = catalog_get(c, &users.ids[j]);
             const struct service_spec *spec = service_spec(c, user);
 
-            if (spec && bytes_equal(spec->stack.name, stack))
+            if ((spec && bytes_equal(spec->stack.name, stack)) || !vet_user_blocks(c, who, user, s))
                 continue;
             buf_printf(why, BYTES_FMT " needs " BYTES_FMT ": remove it first, or change its needs",
                        BYTES_ARG(user->row.name), BYTES_ARG(names.items[k]));
@@ -271,7 +280,7 @@ static bool prepare_deployment(const struct preparation *p, const struct apply *
         return refuse(p, none, "the stack has too many images: split it");
     p->deploy->orphans = members_of(p->c, p->t, d->stack, request, p->mem);
     return !d->remove_orphans ||
-           may_remove(&p->c->catalog, d->stack, p->deploy->orphans, p->mem, &p->err->text);
+           may_remove(&p->c->catalog, p->who, d->stack, p->deploy->orphans, p->mem, &p->err->text);
 }
 
 /* Depth first through depends_on, among the services of the request. marks[k]: 1 while k is visited, then 2. */
@@ -295,18 +304,18 @@ static bool has_no_cycle(const struct preparation *p, const struct apply *reques
 }
 
 bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
-                    const struct apply *request, const struct ulid *ids, struct arena *mem,
-                    struct vet_error *err)
+                    const struct authority_subject *who, const struct apply *request,
+                    const struct ulid *ids, struct arena *mem, struct vet_error *err)
 {
     struct service_spec *specs = arena_array(mem, request->specs_n, sizeof(*specs));
     uint8_t *marks = arena_array(mem, request->specs_n, sizeof(*marks));
     const struct deployment *d = request->deployment;
-    struct preparation p = {ret, c, t, mem, err};
+    struct preparation p = {ret, c, t, who, mem, err};
 
     *ret = (struct deploy){.request = *request,
                            .stacks = arena_array(mem, request->specs_n + 1, sizeof(*ret->stacks))};
     ret->request.specs = specs;
-    if (!vet_apply(&c->catalog, request, ids, err) ||
+    if (!vet_apply(&c->catalog, request, ids, err) || !spec_claims_vet(&c->catalog, request, err) ||
         !vet_listeners(&c->catalog, t->state, request, err) ||
         !vet_volumes(&c->catalog, request, err) || !vet_secrets(t->state, request, err) ||
         (d && !prepare_deployment(&p, request)))
@@ -536,7 +545,7 @@ static void take_down(struct draft *r, const struct stack_row *stack, bool volum
     struct context *c = &r->control->context;
     struct stack_names members = members_of(c, r->turn, stack->name, NULL, &r->mem);
 
-    if (!may_remove(&c->catalog, stack->name, members, &r->mem, &r->text)) {
+    if (!may_remove(&c->catalog, r->in->rights, stack->name, members, &r->mem, &r->text)) {
         draft_reject(r, (struct bytes){0});
         return;
     }

@@ -22,8 +22,8 @@ struct deploy {
 
 /* `ids` as for vet_apply(), which this calls. The result lies in mem. False: *err says why it is refused. */
 bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
-                    const struct apply *request, const struct ulid *ids, struct arena *mem,
-                    struct vet_error *err);
+                    const struct authority_subject *who, const struct apply *request,
+                    const struct ulid *ids, struct arena *mem, struct vet_error *err);
 void deploy_deinit(struct deploy *d);
 
 /* Before the services are written: the stacks, their keys and what they own. False: nothing was written. */

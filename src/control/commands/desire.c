@@ -116,9 +116,27 @@ static void end_one(struct draft *r, struct ulid id, const struct change *reques
 
 static void say_users(struct draft *r, struct graph_ids users)
 {
-    for (size_t k = 0; k < users.count; k++)
-        buf_printf(&r->text, "%s " BYTES_FMT, k ? "," : "",
-                   BYTES_ARG(catalog_get(&r->control->context.catalog, &users.ids[k])->row.name));
+    size_t named = 0;
+
+    for (size_t k = 0; k < users.count; k++) {
+        struct bytes name = catalog_get(&r->control->context.catalog, &users.ids[k])->row.name;
+
+        if (vet_may(r->in->rights, ACCESS_RIGHT_SEE, name))
+            buf_printf(&r->text, "%s " BYTES_FMT, named++ ? "," : "", BYTES_ARG(name));
+    }
+    if (named < users.count)
+        buf_printf(&r->text, "%s services that you may not see", named ? " and" : "");
+}
+
+static bool is_blocked(const struct draft *r, const struct service *s, struct graph_ids users)
+{
+    const struct catalog *c = &r->control->context.catalog;
+
+    for (size_t k = 0; k < users.count; k++) {
+        if (vet_user_blocks(c, r->in->rights, catalog_get(c, &users.ids[k]), s))
+            return true;
+    }
+    return false;
 }
 
 bool desire_end(struct draft *r, const struct service *s, const struct change *request)
@@ -127,7 +145,7 @@ bool desire_end(struct draft *r, const struct service *s, const struct change *r
     struct graph_ids users = vet_users(&r->control->context.catalog, s, remove, &r->mem);
     struct ulid id = s->id;
 
-    if (users.count && !request->cascade && !(remove && request->force)) {
+    if (!request->cascade && !(remove && request->force) && is_blocked(r, s, users)) {
         buf_str(&r->text, "needed by");
         say_users(r, users);
         buf_str(&r->text, ": end these first, or all of them with --cascade");

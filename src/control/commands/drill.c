@@ -6,6 +6,7 @@
 #include "control/federation/standby/drills.h"
 #include "control/federation/standby/realms.h"
 #include "wire/gen/bridge.h"
+#include "wire/ingress_names.h"
 
 #include <string.h>
 
@@ -49,7 +50,9 @@ static struct service_spec write_spec(const struct troupe *of, const struct serv
     spec.env = env;
     spec.name = NAME(from->name, of->mem);
     spec.count = count;
-    spec.mesh.host = spec.mesh.path = (struct bytes){0};
+    ingress_names_set(&spec.mesh, NULL, 0);
+    spec.mesh.path = spec.mesh.certificate = (struct bytes){0};
+    spec.mesh.no_redirect = false;
     spec.abroad = (struct abroad_spec){0};
     return spec;
 }

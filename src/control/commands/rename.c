@@ -64,8 +64,8 @@ static bool vet_allowed(struct draft *r, const struct service *s, struct bytes n
                     "without that first");
             return false;
         }
-        if (m && is_among(m->allow, m->allow_n, s->row.name) &&
-            !is_among(m->allow, m->allow_n, name)) {
+        if (m && vet_may(r->in->rights, ACCESS_RIGHT_RUN, other->row.name) &&
+            is_among(m->allow, m->allow_n, s->row.name) && !is_among(m->allow, m->allow_n, name)) {
             buf_printf(&r->text,
                        BYTES_FMT " allows it by its name: add " BYTES_FMT " to that list first",
                        BYTES_ARG(other->row.name), BYTES_ARG(name));

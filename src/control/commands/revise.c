@@ -1,9 +1,12 @@
 #include "control/commands/revise.h"
 
+#include "control/catalog/own_users.h"
 #include "control/catalog/progress.h"
 #include "control/catalog/versions.h"
 #include "control/commands/resize.h"
+#include "control/commands/spec_claims.h"
 #include "control/commands/vet.h"
+#include "control/commands/vet_network.h"
 #include "control/control_internal.h"
 #include "control/placement/hold.h"
 
@@ -49,6 +52,19 @@ struct service_spec revise_kept(struct draft *r, const struct service *s,
     bool has_data = is && (is->folder.len || hold_counts(is));
 
     ret.name = arena_bytes(&r->mem, s->row.name);
+    if (is && !ret.container.architectures_n &&
+        bytes_equal(is->container.image, ret.container.image) &&
+        bytes_equal(is->container.digest, ret.container.digest)) {
+        struct container_spec kept = {.architectures = is->container.architectures,
+                                      .architectures_n = is->container.architectures_n},
+                              copy;
+
+        wire_copy(&r->mem, &container_spec_struct, &copy, &kept);
+        ret.container.architectures = copy.architectures;
+        ret.container.architectures_n = copy.architectures_n;
+    }
+    if (is)
+        ret.own_user = own_users_kept(is, spec);
     ret.folder = has_data && !bytes_equal(spec_folder(is), ret.name)
                      ? arena_bytes(&r->mem, spec_folder(is))
                      : (struct bytes){0};
@@ -83,6 +99,22 @@ static const struct service_spec *former(struct draft *r, const struct service *
     return NULL;
 }
 
+bool revise_only_confirms(const struct service *s, const struct ulid *version)
+{
+    struct ulid applied = service_applied(s);
+
+    return ulid_is_zero(version) && !ulid_equal(&applied, &s->row.spec);
+}
+
+const struct service_spec *revise_former(struct draft *r, const struct service *s,
+                                         const struct ulid *version)
+{
+    struct ulid id;
+
+    return ulid_is_zero(version) ? former(r, s, &id)
+                                 : version_spec(r->turn->state, &s->id, version, &r->mem);
+}
+
 bool revise_keeps_order(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
                         uint32_t count)
 {
@@ -97,48 +129,72 @@ bool revise_keeps_order(struct draft *r, const struct service_spec *specs, const
     return ok;
 }
 
-/* It went back by itself: what is asked for is so already, and the row is to say it. */
+/* The user may not have seen the automatic rollback, so going back further could undo a good version. */
 static void confirm_back(struct draft *r, const struct service *s, const struct ulid *applied)
 {
     struct service_row row = s->row;
     struct ulid id = s->id, further;
 
     row.name = arena_bytes(&r->mem, s->row.name);
-    buf_printf(&r->text, BYTES_FMT " had gone back by itself, since ", BYTES_ARG(row.name));
+    buf_printf(&r->text, BYTES_FMT " was already rolled back automatically, because ",
+               BYTES_ARG(row.name));
     version_tell(&r->text, r->turn->state, &id, applied);
-    buf_str(&r->text, " did not get well; it stays at ");
+    buf_str(&r->text, " failed. It keeps ");
     version_tell(&r->text, r->turn->state, &id, &row.spec);
     if (former(r, s, &further)) {
-        buf_str(&r->text, ", and nothing restarts. Once more goes one further back, to ");
+        buf_str(&r->text, ", and nothing restarts. Repeat the command to go back to ");
         version_tell(&r->text, r->turn->state, &id, &further);
     } else {
-        buf_str(&r->text, ", and nothing restarts. There is none before that");
+        buf_str(&r->text, ", and nothing restarts. There is no earlier version");
     }
     draft_put_service(r, &id, &row);
 }
 
-bool revise_back(struct draft *r, const struct service *s)
+/* Another service may have taken a name or port since the former version gave it up. */
+static bool claim_again(struct draft *r, struct service_spec *spec)
+{
+    const struct catalog *c = &r->control->context.catalog;
+    struct spec_claims claiming = {
+        .catalog = c, .turn = r->turn, .who = r->in->rights, .mem = &r->mem};
+    struct apply request = {.specs = spec, .specs_n = 1};
+    struct vet_error why = {0};
+
+    *spec = *spec_claims_apply(&claiming, spec, 1);
+    bool ok = spec_claims_vet(c, &request, &why) && vet_network(c, &request, spec, &why.text);
+
+    if (!ok)
+        buf_printf(&r->text, "with the former version %s", buf_cstr(&why.text));
+    buf_deinit(&why.text);
+    return ok;
+}
+
+bool revise_back(struct draft *r, const struct service *s, const struct ulid *version)
 {
     struct ulid applied = service_applied(s), spec_id = draft_derive(&r->id, DERIVED_SPEC, 0);
-    struct ulid before;
+    const struct service_spec *is = service_spec(&r->control->context.catalog, s);
+    struct ulid before = *version;
+    bool named = !ulid_is_zero(version);
 
-    if (!ulid_equal(&applied, &s->row.spec)) {
+    if (revise_only_confirms(s, version)) {
         confirm_back(r, s, &applied);
         return true;
     }
-    const struct service_spec *spec = former(r, s, &before);
+    const struct service_spec *spec = named ? revise_former(r, s, version) : former(r, s, &before);
 
-    if (!spec) {
-        buf_str(&r->text, "there is no other version of it to go back to");
+    if (!spec || !is) {
+        buf_str(&r->text, named ? "it has no such version: `kith rollout` lists those that are kept"
+                                : "there is no other version of it to go back to");
         return false;
     }
     struct service_spec sized = revise_kept(r, s, spec);
 
+    if (is->network.confined) /* only an apply lifts that */
+        sized.network.confined = sized.network.mode == NETWORK_MODE_HOST;
     if (vet_becomes_job(s, &sized)) {
         buf_str(&r->text, VET_BECOMES_JOB);
         return false;
     }
-    if (!revise_keeps_order(r, &sized, &s->id, 1))
+    if (!revise_keeps_order(r, &sized, &s->id, 1) || !claim_again(r, &sized))
         return false;
     buf_printf(&r->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
     version_tell(&r->text, r->turn->state, &s->id, &before);

@@ -12,9 +12,11 @@
 #include "control/commands/vet_network.h"
 #include "graph/cycles.h"
 #include "graph/graph_query.h"
+#include "wire/config_rules.h"
 #include "wire/container_rules.h"
 
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define SIGNAL_MAX   64
@@ -225,7 +227,7 @@ static bool vet_spec(const struct service_spec *spec, struct vet_error *err)
         return bad(err, spec->name, "it needs itself");
     if (spec->stop.signal > SIGNAL_MAX)
         return bad(err, spec->name, "there is no signal %u", spec->stop.signal);
-    if (!container_rules_settings(spec, &err->text)) {
+    if (!container_rules_settings(spec, &err->text) || !config_rules_check(spec, &err->text)) {
         err->service = spec->name;
         return false;
     }
@@ -376,6 +378,8 @@ bool vet_unknown_at(const struct service_spec *spec, uint32_t feature, struct bu
         {spec_uses(spec, "messages"), FEATURE_BUS, "do not know messages"},
         {spec_uses(spec, "token"), FEATURE_ROLES, "do not know ${token}"},
         {spec_uses(spec, "mesh"), FEATURE_MESH, "do not know mesh"},
+        {config_rules_is_new_route(&spec->mesh), FEATURE_INGRESS,
+         "do not route this ingress path or wildcard"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
          "do not know the strategies cheap and adaptive"},
         {spec->partition != PARTITION_AVAILABLE, FEATURE_LEASES,
@@ -409,19 +413,37 @@ bool vet_becomes_job(const struct service *s, const struct service_spec *spec)
     return s && !s->job && spec->job.kind != JOB_KIND_NONE && service_placements(s);
 }
 
+static int compare_names(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+static bool vet_unique(const struct apply *request, struct vet_error *err)
+{
+    struct arena mem = {0};
+    struct bytes *names = arena_array(&mem, request->specs_n, sizeof(*names));
+    bool ok = true;
+
+    for (uint32_t k = 0; k < request->specs_n; k++)
+        names[k] = request->specs[k].name;
+    qsort(names, request->specs_n, sizeof(*names), compare_names);
+    for (uint32_t k = 1; ok && k < request->specs_n; k++)
+        ok = !bytes_equal(names[k - 1], names[k]) || bad(err, names[k], "it is there twice");
+    arena_deinit(&mem);
+    return ok;
+}
+
 bool vet_apply(const struct catalog *c, const struct apply *request, const struct ulid *ids,
                struct vet_error *err)
 {
     if (!request->specs_n)
         return bad(err, (struct bytes){0}, "there is no service in it");
+    if (!vet_unique(request, err))
+        return false;
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
         const struct service *s = catalog_named(c, spec->name);
 
-        for (uint32_t j = 0; j < k; j++) {
-            if (bytes_equal(request->specs[j].name, spec->name))
-                return bad(err, spec->name, "it is there twice");
-        }
         if (s && s->row.desired == DESIRED_REMOVED)
             return bad(err, spec->name, "it is just being removed: apply again when it is gone");
         if (vet_becomes_job(s, spec))
@@ -465,4 +487,20 @@ struct graph_ids vet_users(const struct catalog *c, const struct service *s, boo
             kept[count++] = all.ids[k];
     }
     return (struct graph_ids){.ids = kept, .count = count};
+}
+
+bool vet_may(const struct authority_subject *who, enum access_right right, struct bytes service)
+{
+    return !who || may(who, right, authority_one(OBJECT_KIND_SERVICE, service), /* why= */ NULL);
+}
+
+bool vet_user_blocks(const struct catalog *c, const struct authority_subject *who,
+                     const struct service *user, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(c, user);
+
+    if (who)
+        return vet_may(who, ACCESS_RIGHT_RUN, user->row.name);
+    /* A batch runs without its author's roles, so what the author of `user` could do decides. */
+    return !spec || service_holds(c, user, s);
 }

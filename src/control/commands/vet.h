@@ -6,6 +6,7 @@
  * service file was checked by src/spec already; this is the word of the registry, and for clients that
  * send no file.
  */
+#include "auth/authority.h"
 #include "control/catalog/service_status.h"
 #include "wire/gen/client.h"
 
@@ -37,5 +38,11 @@ bool vet_closes_cycle(const struct catalog *c, const struct service *s, struct b
  * that need most first; in mem. */
 struct graph_ids vet_users(const struct catalog *c, const struct service *s, bool remove,
                            struct arena *mem);
+/* Whether the caller has this permission on a service. `who` NULL: it is Kith itself or a batch, and has all. */
+bool vet_may(const struct authority_subject *who, enum access_right right, struct bytes service);
+/* Whether `user`, one of vet_users() of `s`, keeps the caller from stopping or removing `s`. Another team's service
+ * does not. */
+bool vet_user_blocks(const struct catalog *c, const struct authority_subject *who,
+                     const struct service *user, const struct service *s);
 
 #endif

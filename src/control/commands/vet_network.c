@@ -1,8 +1,10 @@
 #include "control/commands/vet_network.h"
 
+#include "base/ipaddr.h"
 #include "control/catalog/service_status.h"
 #include "control/network/attachment.h"
 #include "control/network/host_blocks.h"
+#include "control/network/port_claims.h"
 #include "control/network/service_addresses.h"
 #include "network/network_range.h"
 
@@ -99,10 +101,9 @@ static bool vet_names(const struct network_spec *n, struct buf *why)
     bool ok = vet_words(n->dns, n->dns_n, "the DNS server", why) &&
               vet_words(n->dns_search, n->dns_search_n, "the search domain", why) &&
               vet_words(n->dns_options, n->dns_options_n, "the DNS option", why);
-    uint32_t address;
 
     for (uint32_t k = 0; ok && k < n->dns_n; k++) {
-        if (!ipv4_parse(&address, n->dns[k]) && !memchr(n->dns[k].data, ':', n->dns[k].len))
+        if (ipaddr_scope(n->dns[k]) == IPADDR_INVALID)
             ok = refuse(why, "the DNS server \"" BYTES_FMT "\" is not an IP address",
                         BYTES_ARG(n->dns[k]));
     }
@@ -114,25 +115,6 @@ static bool vet_names(const struct network_spec *n, struct buf *why)
 }
 
 /* ---- ports ---- */
-
-static uint32_t address_of(const struct published_port *p)
-{
-    uint32_t address = 0;
-
-    (void)ipv4_parse(&address, p->address);
-    return address;
-}
-
-/* The first port that both want; 0: none. */
-static unsigned overlap(const struct published_port *a, const struct published_port *b)
-{
-    unsigned first = a->port > b->port ? a->port : b->port;
-
-    if (!a->port || !b->port || a->protocol != b->protocol || first > (unsigned)a->port + a->more ||
-        first > (unsigned)b->port + b->more)
-        return 0;
-    return !address_of(a) || !address_of(b) || address_of(a) == address_of(b) ? first : 0;
-}
 
 static bool vet_published(const struct network_spec *n, struct buf *why)
 {
@@ -154,8 +136,8 @@ static bool vet_published(const struct network_spec *n, struct buf *why)
             return refuse(why, "it publishes more than %u ports; use the host's network instead",
                           VET_PUBLISHED_MAX);
         for (uint32_t j = 0; j < k; j++) {
-            if (overlap(p, &n->publish[j]))
-                return refuse(why, "it publishes port %u/%s twice", overlap(p, &n->publish[j]),
+            if (port_overlap(p, &n->publish[j]))
+                return refuse(why, "it publishes port %u/%s twice", port_overlap(p, &n->publish[j]),
                               port_protocol_name(p->protocol));
         }
     }
@@ -168,22 +150,33 @@ static unsigned holds(const struct service_spec *spec, const struct published_po
     unsigned port = 0;
 
     for (uint32_t k = 0; k < spec->network.publish_n && !port; k++)
-        port = overlap(&spec->network.publish[k], wanted);
+        port = port_overlap(&spec->network.publish[k], wanted);
     for (uint32_t k = 0; k < spec->ports_n && spec->network.mode == NETWORK_MODE_HOST && !port; k++)
         port = wanted->local
                    ? 0
-                   : overlap(&(struct published_port){.port = spec->ports[k].port}, wanted);
+                   : port_overlap(&(struct published_port){.port = spec->ports[k].port}, wanted);
     return port;
 }
 
-static bool vet_pair(const struct service_spec *spec, const struct service_spec *other,
-                     struct buf *why)
+/* The service published this port before the other one did, and keeps it. */
+static bool keeps(const struct catalog *c, const struct service_spec *spec,
+                  const struct service_spec *other, const struct published_port *p)
+{
+    const struct service *s = catalog_named(c, spec->name), *rival = catalog_named(c, other->name);
+    const struct published_port *mine = port_claims_same(port_claims_published(c, s), p);
+    const struct published_port *theirs = port_claims_find(port_claims_published(c, rival), p);
+
+    return mine && theirs && port_claim_is_older(mine, s, theirs, rival);
+}
+
+static bool vet_pair(const struct catalog *c, const struct service_spec *spec,
+                     const struct service_spec *other, struct buf *why)
 {
     for (uint32_t k = 0; k < spec->network.publish_n; k++) {
         const struct published_port *p = &spec->network.publish[k];
         unsigned port = holds(other, p);
 
-        if (!port)
+        if (!port || keeps(c, spec, other, p))
             continue;
         refuse(why, "port %u/%s is in use by the service " BYTES_FMT, port,
                port_protocol_name(p->protocol), BYTES_ARG(other->name));
@@ -220,7 +213,7 @@ static bool vet_others(const struct catalog *c, const struct apply *request,
 
     for (uint32_t k = 0; k < request->specs_n && publishes; k++) {
         if (!bytes_equal(request->specs[k].name, spec->name) &&
-            !vet_pair(spec, &request->specs[k], why))
+            !vet_pair(c, spec, &request->specs[k], why))
             return false;
     }
     if (!publishes && !(c->networked && spec->ports_n))
@@ -228,7 +221,7 @@ static bool vet_others(const struct catalog *c, const struct apply *request,
     SERVICES_FOREACH(s, c)
     {
         if ((publishes || s->networked) && service_kept(c, s) &&
-            !is_requested(request, s->row.name) && !vet_pair(spec, service_spec(c, s), why))
+            !is_requested(request, s->row.name) && !vet_pair(c, spec, service_spec(c, s), why))
             return false;
     }
     return true;
@@ -252,7 +245,7 @@ static bool vet_host(const struct catalog *c, const struct host_claim *host,
             .port = l->at.port, .protocol = l->at.protocol, .address = bytes_str(address.s)};
 
         for (uint32_t j = 0; j < spec->network.publish_n; j++) {
-            if (spec->network.publish[j].local || !overlap(&spec->network.publish[j], &has) ||
+            if (spec->network.publish[j].local || !port_overlap(&spec->network.publish[j], &has) ||
                 (before && holds(before, &has)))
                 continue;
             return refuse(why,

@@ -28,6 +28,14 @@ bool vet_secrets(const struct state *state, const struct apply *request, struct 
                 return false;
             }
         }
+        if (spec->mesh.certificate.len &&
+            !vet_use(
+                state,
+                &(struct secret_use){.variable = bytes_str("_"), .name = spec->mesh.certificate},
+                &err->text)) {
+            err->service = spec->name;
+            return false;
+        }
         for (uint32_t j = 0; j < spec->container.mounts_n; j++) {
             const struct mount_spec *m = &spec->container.mounts[j];
             struct secret_use use = {.variable = bytes_str("_"), .name = m->secret};

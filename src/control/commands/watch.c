@@ -142,19 +142,23 @@ static bool was_taken_back(const struct context *c, const struct state *state,
                            const struct watched *w)
 {
     struct arena mem = {0};
-    bool was = false;
+    /* A command lists all its services, so it is not decoded for each of them. */
+    struct ulid seen = w->id;
+    struct command_row own = {0}, last;
+    bool was = false, has_own = false;
 
     for (uint32_t k = 0; w->kind == COMMAND_KIND_APPLY && k < w->services_n && !was; k++) {
         const struct service *s = catalog_get(&c->catalog, &w->services[k]);
-        struct command_row own, last;
 
-        if (!s || !s->known)
+        if (!s || !s->known) {
             was = state_is_deleted(state, TABLE_ID_SERVICE, ulid_bytes(&w->services[k]));
-        else if (!ulid_equal(&s->row.command, &w->id) &&
-                 command_read(state, &s->row.command, &last, &mem) &&
-                 command_read(state, &w->id, &own, &mem) && last.at_ms > own.at_ms)
-            was = last.kind == COMMAND_KIND_ROLLBACK || last.kind == COMMAND_KIND_UNDO ||
-                  last.kind == COMMAND_KIND_STOP || last.kind == COMMAND_KIND_RM;
+        } else if (!ulid_equal(&s->row.command, &w->id) && !ulid_equal(&s->row.command, &seen)) {
+            seen = s->row.command;
+            has_own = has_own || command_read(state, &w->id, &own, &mem);
+            was = has_own && command_read(state, &seen, &last, &mem) && last.at_ms > own.at_ms &&
+                  (last.kind == COMMAND_KIND_ROLLBACK || last.kind == COMMAND_KIND_UNDO ||
+                   last.kind == COMMAND_KIND_STOP || last.kind == COMMAND_KIND_RM);
+        }
     }
     arena_deinit(&mem);
     return was;

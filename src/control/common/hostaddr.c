@@ -1,5 +1,6 @@
 #include "control/common/hostaddr.h"
 
+#include "base/ipaddr.h"
 #include "base/mem.h"
 
 #include <string.h>
@@ -32,10 +33,7 @@ void hostaddr_deinit(struct hostaddr *h)
 
 bool hostaddr_has(const struct hostaddr *h, struct bytes address)
 {
-    static const char loopback[] = "127.";
-    size_t len = sizeof(loopback) - 1;
-
-    if (address.len > len && memcmp(address.data, loopback, len) == 0)
+    if (ipaddr_scope(address) == IPADDR_LOOPBACK)
         return true;
     for (uint32_t i = 0; i < h->interfaces_n; i++) {
         if (bytes_equal(h->interfaces[i], address))

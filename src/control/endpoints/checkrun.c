@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "control/catalog/service_status.h"
+#include "control/common/check_text.h"
 #include "control/common/context.h"
 #include "control/endpoints/checklist.h"
 #include "control/endpoints/checktarget.h"
@@ -217,11 +218,17 @@ static void say(struct endpoint_set *ep, struct context *c, struct turn *t,
     struct registration_row row = *registration_says(r, &mem);
     struct checklist list = checklist_of(&row, &mem);
     struct endpoint_check *check = checklist_find(&list, e->id);
-    struct bytes output = wire_text_clip(text, ENDPOINT_CHECK_OUTPUT_MAX);
+    /* "exit status 1" has one part, "HTTP GET URL: 503" has two. */
+    bool script = !check || !check->plan || check->plan->kind == RUN_KIND_SCRIPT;
+    struct bytes result = check_text_result(text, script ? 1 : 2);
+    struct bytes output = wire_text_clip(result, ENDPOINT_CHECK_OUTPUT_MAX);
     bool says_else = check && !bytes_equal(check->output, output);
 
     if (check && (check->health != health ||
                   (says_else && (!check->output.len || t->now_us >= e->said_us + CHECKRUN_SAY)))) {
+        if (result.len < text.len)
+            effect_log(t->out, LOG_INFO_, "check " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(e->id),
+                       BYTES_ARG(text));
         e->said_us = t->now_us;
         check->health = health;
         check->output = output;

@@ -1,5 +1,7 @@
 #include "control/endpoints/checktarget.h"
 
+#include "base/ipaddr.h"
+
 #include <string.h>
 
 #define WHY_URL  "HTTP is a URL such as http://127.0.0.1:8080/health, without a user's name"
@@ -44,8 +46,6 @@ static bool begins(struct bytes text, const char *with)
 /* Letters of a host's name, or of an address in brackets. */
 static bool is_host(struct bytes host, bool brackets)
 {
-    bool digits = !brackets;
-
     for (size_t i = 0; i < host.len; i++) {
         uint8_t b = host.data[i];
         bool good = is_digit(b) || (brackets ? is_letter(b, 'f') || is_one_of(b, ":.")
@@ -53,9 +53,8 @@ static bool is_host(struct bytes host, bool brackets)
 
         if (!good)
             return false;
-        digits = digits && is_digit(b);
     }
-    return host.len > 0 && !digits; /* 2130706433 is an address to some */
+    return host.len > 0 && !ipaddr_is_ambiguous(host);
 }
 
 /* Behind the host: nothing, or a port. */
@@ -136,23 +135,10 @@ int checktarget_read(struct checktarget *ret, const struct check_plan *plan, con
 
 bool checktarget_is_loopback(struct bytes host)
 {
-    unsigned dots = 0;
-
-    if (begins(host, "localhost") && host.len == bytes_str("localhost").len)
-        return true;
-    if (bytes_equal_str(host, "::1"))
-        return true;
-    if (!bytes_starts(host, bytes_str("127.")))
-        return false;
-    for (size_t i = 0; i < host.len; i++) {
-        if (host.data[i] != '.' && !is_digit(host.data[i]))
-            return false;
-        dots += host.data[i] == '.';
-    }
-    return dots == 3;
+    return ipaddr_is_localhost(host);
 }
 
 bool checktarget_is_link_local(struct bytes host)
 {
-    return bytes_starts(host, bytes_str("169.254.")) || begins(host, "fe80:");
+    return ipaddr_scope(host) == IPADDR_LINK_LOCAL;
 }

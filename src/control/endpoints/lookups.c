@@ -104,6 +104,14 @@ static void add_fence(struct lookup_endpoint *one, const struct service_spec *sp
     one->meta_n = spec->meta_n + 1;
 }
 
+/* Other hosts hear of a change of its health sooner or later than this host's HAProxy does. */
+static bool is_in_transition(const struct context *c, const struct instance *i)
+{
+    return ulid_equal(instance_node(i), &c->self) &&
+           (i->state == INSTANCE_STATE_STARTING || i->lingers ||
+            (i->state == INSTANCE_STATE_RUNNING && i->yields));
+}
+
 static uint32_t add_instance(const struct endpoint_set *ep, const struct context *c,
                              const struct instance *i, struct lookup_endpoint *list,
                              struct arena *mem)
@@ -114,6 +122,7 @@ static uint32_t add_instance(const struct endpoint_set *ep, const struct context
     one.instance = *instance_id(i);
     one.version = *instance_spec(i);
     one.tunneled = says->network.address != 0;
+    one.in_transition = is_in_transition(c, i);
     one.addr = says->addr;
     if (says->fence && service_spec(&c->catalog, i->service))
         add_fence(&one, service_spec(&c->catalog, i->service), says->fence, mem);

@@ -34,7 +34,7 @@ struct lookups {                   /* a zeroed one is valid and off */
     uint64_t number;   /* of the last effect with which all was told that had been promised */
     bool anew;         /* the next effect is the first of all */
     bool whole;        /* all has been told once */
-    bool ingress;      /* event_start.ingress */
+    bool ingress;      /* this host listens for requests from outside */
     bool mesh_used;    /* see host/mesh_use.h */
     kith_time mesh_us; /* when it was last */
     bool mesh_open;    /* everybody may still call some service: see allowing.h */

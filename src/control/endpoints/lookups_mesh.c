@@ -5,6 +5,20 @@
 #include "control/endpoints/endpoint_set.h"
 #include "control/endpoints/mesh_trials.h"
 #include "control/endpoints/relayed.h"
+#include "wire/ingress_names.h"
+
+static void drop_lost_names(struct mesh_spec *spec, const struct catalog *c,
+                            const struct service *s, struct arena *mem)
+{
+    uint32_t count = ingress_names_count(spec), kept = 0;
+    struct ingress_name *names = arena_array(mem, count, sizeof(*names));
+
+    for (uint32_t k = 0; k < count; k++) {
+        if (!ingress_claims_winner(c, s, k))
+            names[kept++] = ingress_names_get(spec, k);
+    }
+    ingress_names_set(spec, names, kept);
+}
 
 void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const struct turn *t,
                        struct effect_lookup *e, struct arena *mem)
@@ -27,6 +41,7 @@ void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const s
                                   .spec = spec->mesh,
                                   .version = s->row.spec,
                                   .held = spec->scale.max && !spec->scale.min};
+        drop_lost_names(&m->spec, &c->catalog, s, mem);
         relayed_fallback(ep, c, t, spec, m, mem);
         m->callers = mesh_callers(c->mesh, spec, &m->callers_n, mem);
         mesh_trials_fill(m, t->state, s, spec, mem);

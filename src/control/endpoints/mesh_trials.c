@@ -44,7 +44,8 @@ void mesh_trials_fill(struct lookup_mesh *ret, const struct state *state, const 
         return;
     struct mesh_share *share = arena_alloc(mem, sizeof(*share));
 
-    *share = (struct mesh_share){spec->mesh.traffic[0].tag, row.ppm};
+    *share = spec->mesh.traffic[0];
+    share->ppm = row.ppm;
     ret->spec.traffic = share;
     ret->spec.traffic_n = 1;
 }

@@ -1,5 +1,6 @@
 #include "control/federation/gateways.h"
 
+#include "base/ipaddr.h"
 #include "state/hash.h"
 #include "wire/text.h"
 
@@ -133,43 +134,15 @@ struct bytes gateways_relay(struct bytes uri, struct arena *mem)
                                   (const char *)uri.data + strlen(TCP), port + 1));
 }
 
-static uint32_t octet(struct bytes host, size_t *at)
-{
-    uint32_t n = 0;
-
-    while (*at < host.len && host.data[*at] >= '0' && host.data[*at] <= '9' && n <= UINT8_MAX)
-        n = 10 * n + (uint32_t)(host.data[(*at)++] - '0');
-    *at += *at < host.len;
-    return n;
-}
-
-/* Digits and points up to the port. */
-static bool is_number(struct bytes host)
-{
-    size_t i = 0;
-
-    while (i < host.len && ((host.data[i] >= '0' && host.data[i] <= '9') || host.data[i] == '.'))
-        i++;
-    return i < host.len && host.data[i] == ':';
-}
-
-/* RFC 1918, 3927, 4193, 4291 and 6598. */
 bool gateways_is_private(struct bytes uri)
 {
     struct bytes host = bytes_of(uri.data + strlen(TCP), uri.len - strlen(TCP));
-    static const char *const six[] = {"[::1]", "[fc", "[fd", "[fe8", "[fe9", "[fea", "[feb"};
-    size_t at = 0;
 
-    for (size_t i = 0; i < sizeof(six) / sizeof(six[0]); i++) {
-        if (bytes_starts(host, bytes_str(six[i])))
-            return true;
-    }
-    if (bytes_starts(host, bytes_str("localhost")))
-        return true;
-    if (!is_number(host))
-        return false;
-    uint32_t a = octet(host, &at), b = octet(host, &at);
+    while (host.len && host.data[--host.len] != ':')
+        ;
+    if (host.len >= 2 && host.data[0] == '[')
+        host = bytes_of(host.data + 1, host.len - 2);
+    enum ipaddr_scope scope = ipaddr_scope(host);
 
-    return a == 10 || a == 127 || (a == 172 && b >= 16 && b < 32) || (a == 192 && b == 168) ||
-           (a == 169 && b == 254) || (a == 100 && b >= 64 && b < 128);
+    return scope == IPADDR_PRIVATE || scope == IPADDR_LINK_LOCAL || ipaddr_is_localhost(host);
 }

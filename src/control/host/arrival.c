@@ -1,6 +1,7 @@
 #include "control/host/arrival.h"
 
 #include "base/mem.h"
+#include "control/catalog/own_users.h"
 #include "control/common/context.h"
 #include "control/host/folders.h"
 #include "control/host/preflight.h"
@@ -70,7 +71,7 @@ static void bring(struct context *c, struct turn *t, struct arrival *a, enum dat
                           .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
                           .user = spec->container.image.len
                                       ? bytes_str("root") /* its users are its own */
-                                      : arena_bytes(&t->out->mem, spec->user),
+                                      : own_users_text(spec, &t->out->mem),
                           .from = a->source,
                           .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
                           .numeric_ids = spec->container.image.len &&

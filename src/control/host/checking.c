@@ -1,11 +1,15 @@
 #include "control/host/checking.h"
 
+#include "base/url.h"
 #include "control/catalog/edges.h"
 #include "control/catalog/progress.h"
+#include "control/common/check_text.h"
 #include "control/host/exits.h"
 #include "control/host/launch.h"
 #include "control/host/rebind.h"
 #include "state/hash.h"
+
+#include <string.h>
 
 /* In the numbers of startup and liveness checks, which never run at the same time and share i->vital. */
 #define VITAL (UINT64_C(1) << 48)
@@ -64,7 +68,7 @@ static bool has_lived(const struct local *i)
 static bool lasts(struct local *i, kith_time now_us)
 {
     bool well = has_readiness(i) ? i->health.healthy && i->health.passes >= i->spec->check.pass
-                                 : now_us >= i->lasts_us;
+                                 : now_us >= i->lasts_us && !listening_is_awaited(&i->listening);
 
     if (i->lasted || !well || !has_lived(i))
         return false;
@@ -126,9 +130,11 @@ void checking_renew(struct local *i, bool other_check, kith_time now_us)
         health_renew(&i->health, now_us);
         health_renew(&i->vital, now_us);
     }
-    if (!has_readiness(i)) {
+    if (has_readiness(i)) {
+        i->listening = (struct listening){0};
+    } else {
         i->flap = (struct flap){0};
-        i->lasted = i->lasted || has_lived(i);
+        i->lasted = i->lasted || (has_lived(i) && !listening_is_awaited(&i->listening));
     }
     i->state = state_of(i);
 }
@@ -137,6 +143,7 @@ void checking_end(struct local *i)
 {
     health_end(&i->health);
     health_end(&i->vital);
+    i->listening = (struct listening){0};
     i->flap = (struct flap){0};
 }
 
@@ -273,23 +280,57 @@ static void count(struct context *c, const struct turn *t, struct local *i, enum
                                                       .output = e->text});
 }
 
+/* NULL: the service no longer has the check. */
+static const struct check_spec *check_of(const struct local *i, const struct event_checked *e)
+{
+    return !i->spec ? NULL : e->number & VITAL ? vital_check(i) : &i->spec->check;
+}
+
+struct bytes checking_redact(const struct local *i, const struct event_checked *e,
+                             struct arena *mem)
+{
+    const struct check_spec *spec = check_of(i, e);
+    const struct bytes get = bytes_str("GET ");
+
+    if (!bytes_starts(e->text, get) || !spec || spec->kind != CHECK_KIND_HTTP)
+        return e->text;
+    const uint8_t *end = e->text.data + e->text.len;
+    const uint8_t *rest = memchr(e->text.data + get.len, ' ', e->text.len - get.len);
+    struct bytes path = url_redact(spec->path, mem);
+
+    rest = rest ? rest - (rest[-1] == ':') : end;
+    return bytes_str(arena_printf(mem, "GET " BYTES_FMT BYTES_FMT, BYTES_ARG(path),
+                                  BYTES_ARG(bytes_of(rest, (size_t)(end - rest)))));
+}
+
+/* The text as it may go into the instance's row. The check may have been replaced while it ran, so the text decides. */
+static struct bytes public_text(struct bytes text)
+{
+    bool by_network =
+        bytes_starts(text, bytes_str("GET ")) || bytes_starts(text, bytes_str("connect "));
+
+    return by_network ? text : check_text_result(text, 1);
+}
+
 bool checking_result(struct context *c, struct turn *t, struct local *i,
                      const struct event_checked *e)
 {
     const struct health *h = e->number & VITAL ? &i->vital : &i->health;
+    struct event_checked result = *e;
 
     if (i->phase != PHASE_UP || !h->asked || h->number != e->number)
         return false;
+    result.text = public_text(e->text);
     if (h == &i->health) {
         count(c, t, i, CHECK_ROLE_READINESS, e);
-        return has_readiness(i) && take_readiness(c, t, i, e);
+        return has_readiness(i) && take_readiness(c, t, i, &result);
     }
     if (!vital_check(i))
         return false; /* its service has it no longer */
     count(c, t, i, i->starts_up ? CHECK_ROLE_STARTUP : CHECK_ROLE_LIVENESS, e);
     (void)health_result(&i->vital, vital_check(i), e->number, e->ok, /* starting= */ false,
                         t->now_us);
-    return i->starts_up ? take_startup(c, t, i, e) : take_liveness(c, t, i, e);
+    return i->starts_up ? take_startup(c, t, i, &result) : take_liveness(c, t, i, &result);
 }
 
 /* ---- asking ---- */
@@ -324,6 +365,7 @@ static void ask(struct context *c, struct turn *t, struct local *i, struct healt
 
     for (uint32_t k = 0; k < spec->argv_n; k++)
         argv[k] = values_resolve(&v, spec->argv[k], &mem);
+    v.bus = &c->bus; /* for the path only: all users of a host can read a command line */
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_CHECK,
                             .check = {.instance = i->id,
@@ -353,6 +395,7 @@ void checking_time(struct context *c, struct turn *t, struct local *i)
         local_say(i, "healthy: it flaps, but no other instance serves");
         checking_review(c, t, i);
     }
+    listening_time(c, t, i);
     if (!has_readiness(i) && lasts(i, t->now_us))
         local_write(c, t, i);
 }
@@ -363,6 +406,8 @@ kith_time checking_deadline(const struct local *i)
 
     if (has_readiness(i))
         return kith_time_min(at_us, health_deadline(&i->health));
+    if (listening_is_awaited(&i->listening))
+        return kith_time_min(at_us, i->listening.next_us);
     return !i->lasted && has_lived(i) ? kith_time_min(at_us, i->lasts_us) : at_us;
 }
 

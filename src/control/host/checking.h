@@ -46,4 +46,9 @@ kith_time checking_deadline(const struct local *i);
  * Returns its number (health.h). */
 uint64_t checking_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared);
 
+/* The text of a result. An HTTP check is named by its path as the service file has it, without the query: the path
+ * that was requested may contain secrets. */
+struct bytes checking_redact(const struct local *i, const struct event_checked *e,
+                             struct arena *mem);
+
 #endif

@@ -1,14 +1,24 @@
 #ifndef KITH_CONTROL_DRAINING_H
 #define KITH_CONTROL_DRAINING_H
 /*
- * Whether an instance that is to end leaves lookups some time before its process hears of it (`stop.after`), so that a
- * client that has just looked it up is still served. Only where another one serves, which lookups name from then on,
- * and it is of use itself. One that yields has had that time already (yield.h).
+ * An instance that is to stop while another one serves gets its stop signal late. First it leaves lookups for
+ * `stop.after`, so that a client that has just looked it up is still served; one that yields has had that time already
+ * (yield.h). Then the requests that it is working on are waited for, up to its grace period.
  */
 #include "control/host/local.h"
 
 struct context;
 
-bool draining_helps(const struct context *c, const struct local *i);
+#define DRAINING_POLL (200 * KITH_MS)
+
+/* It is to stop. Returns when it gets its signal at the earliest, and sets i->drain_us to the latest. */
+kith_time draining_begin(const struct context *c, const struct turn *t, struct local *i);
+
+/* Its signal is due. True: its requests are being counted, and i->tell_us says when to ask again. */
+bool draining_waits(struct turn *t, struct local *i);
+
+/* False: the result is another check's. */
+bool draining_counted(struct context *c, struct turn *t, struct local *i,
+                      const struct event_checked *e);
 
 #endif

@@ -49,7 +49,7 @@ bool host_order_may_stop(const struct context *c, const struct service *s)
 
     SERVICES_FOREACH(user, &c->catalog)
     {
-        if (user != s && service_needs(&c->catalog, user, s) && is_ending(c, user))
+        if (user != s && service_holds(&c->catalog, user, s) && is_ending(c, user))
             return false;
     }
     return true;

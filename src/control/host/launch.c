@@ -1,5 +1,6 @@
 #include "control/host/launch.h"
 
+#include "control/catalog/own_users.h"
 #include "control/catalog/stopping.h"
 #include "control/catalog/values.h"
 #include "control/host/attaching.h"
@@ -125,7 +126,7 @@ void launch_resolve(struct context *c, struct local *i)
         .argv_n = spec->argv_n,
         .env = env,
         .env_n = env_n,
-        .user = spec->user,
+        .user = own_users_text(spec, &i->run_mem),
         .stop = stopping_policy(spec),
         .limits = spec->limits,
         .before_start = launch_hook(&v, &spec->before_start, &i->run_mem),

@@ -225,6 +225,7 @@ void lifecycle_started(struct locals *locals, struct context *c, struct turn *t,
     i->pid = e->pid;
     i->started_ms = e->started_ms;
     checking_begin(i, t->now_us);
+    listening_begin(locals, i);
     say_up(i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
     local_write(c, t, i);
 }
@@ -317,7 +318,7 @@ static bool is_kept(struct context *c, struct turn *t, struct local *i)
 void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool again, const char *why)
 {
     struct stop_policy stop = stopping_policy(i->spec);
-    kith_time after_us = draining_helps(c, i) ? stop.after_ms * KITH_MS : 0;
+    kith_time tell_us = draining_begin(c, t, i);
 
     i->phase = PHASE_ENDING;
     i->state = INSTANCE_STATE_STOPPING;
@@ -326,18 +327,20 @@ void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool aga
     i->leaves = false;
     i->ends_as = 0;
     i->killed = false;
-    i->tell_us = t->now_us + after_us;
-    i->kill_us = i->tell_us + (stop.grace_ms + hook_ms(i)) * KITH_MS;
+    i->tell_us = tell_us;
+    i->kill_us = (i->drain_us ? i->drain_us : tell_us) + (stop.grace_ms + hook_ms(i)) * KITH_MS;
     checking_end(i);
     local_say(i, "%s", why);
     local_write(c, t, i);
-    if (!after_us)
+    catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ tell_us > t->now_us);
+    if (tell_us == t->now_us && !draining_waits(t, i))
         tell_end(t, i);
 }
 
 void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why)
 {
     lifecycle_stop(c, t, i, /* again= */ true, why);
+    catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ false);
     if (i->tell_us)
         tell_end(t, i);
 }
@@ -378,8 +381,11 @@ static void kill_it(struct context *c, struct turn *t, struct local *i)
 
 void lifecycle_time(struct context *c, struct turn *t, struct local *i)
 {
-    if (i->phase == PHASE_ENDING && i->tell_us && t->now_us >= i->tell_us && !is_kept(c, t, i))
-        tell_end(t, i);
+    if (i->phase == PHASE_ENDING && i->tell_us && t->now_us >= i->tell_us) {
+        catalog_linger(&c->catalog, &c->self, &i->id, /* on= */ false);
+        if (!is_kept(c, t, i) && !draining_waits(t, i))
+            tell_end(t, i);
+    }
     if (i->phase == PHASE_ENDING && t->now_us >= i->kill_us)
         kill_it(c, t, i);
     if (i->phase == PHASE_UP)

@@ -29,8 +29,7 @@ void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, 
                       const struct event_exited *e);
 
 /* PHASE_UP: it is to end; `again`: it is started again after that. Others are told at once not to use it. While they
- * have another one, its process hears of it only `stop.after` later, so that whoever has just looked it up is still
- * served. */
+ * have another one, its process hears of it later: draining.h. */
 void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool again,
                     const char *why);
 /* The same for one that nobody wants. */

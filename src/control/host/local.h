@@ -7,6 +7,7 @@
 #include "control/host/check_log.h"
 #include "control/host/flap.h"
 #include "control/host/health.h"
+#include "control/host/listening.h"
 #include "control/host/ports.h"
 #include "control/host/restart.h"
 #include "control/host/uptime.h"
@@ -173,12 +174,13 @@ struct local {
     struct uptime uptime;
     struct figures_since figures;
     struct restarts history;
-    kith_time at_us;        /* when host_settle() looks at it though nothing has changed, */
-    bool rests;             /* and whether local_rests(), when it last did */
-    kith_time retry_us;     /* PHASE_IDLE: no start before */
-    kith_time tell_us;      /* PHASE_ENDING: it is told to end then; 0: it was */
-    kith_time kill_us;      /* PHASE_ENDING: SIGKILL then */
-    kith_time ended_us;     /* PHASE_IDLE: since then */
+    kith_time at_us;    /* when host_settle() looks at it though nothing has changed, */
+    bool rests;         /* and whether local_rests(), when it last did */
+    kith_time retry_us; /* PHASE_IDLE: no start before */
+    kith_time tell_us;  /* PHASE_ENDING: it is told to end then; 0: it was */
+    kith_time drain_us; /* PHASE_ENDING: its requests are waited for until then, see draining.h */
+    kith_time kill_us;  /* PHASE_ENDING: SIGKILL then */
+    kith_time ended_us; /* PHASE_IDLE: since then */
     kith_time run_until_us; /* PHASE_UP, a job with a timeout: it is ended then; 0: not known yet */
     kith_time ill_us; /* PHASE_UP, with a check: not healthy since then; 0: it is, or nobody asks */
     bool lasted;      /* its process came up well: it was healthy, or up for min_up */
@@ -188,6 +190,7 @@ struct local {
     uint32_t fails;     /* and how many checks had failed */
     struct disk_watch disk;
     struct yield yield;
+    struct listening listening;
     struct probed probed;
     struct lease lease;
     struct ulid unreached; /* a service that it uses, see healing/reaching.h; zero: none */

@@ -1,17 +1,35 @@
 #include "control/host/preflight.h"
 
+#include "control/catalog/own_users.h"
 #include "control/common/context.h"
+#include "control/network/network.h"
+#include "control/secrets/sealing.h"
+#include "network/ruleset.h"
+
+/* A host without cgroup2 or BPF refuses it. */
+static bool needs_mark(const struct context *c, const struct service_spec *spec)
+{
+    return spec->network.confined && c->network->active;
+}
 
 uint64_t preflight_ask(struct context *c, struct turn *t, const struct service_spec *spec)
 {
     struct buf encoded = {0};
+    struct bytes login = {0};
 
+    if (spec && spec->container.login.len)
+        (void)sealing_open(&login, c, t->state, spec->container.login, &t->out->mem);
     if (spec)
-        run_intent_encode(&encoded, &(struct run_intent){.argv = spec->argv,
-                                                         .argv_n = spec->argv_n ? 1 : 0,
-                                                         .user = spec->user,
-                                                         .container = spec->container,
-                                                         .artifact = spec->artifact});
+        run_intent_encode(
+            &encoded,
+            &(struct run_intent){.argv = spec->argv,
+                                 .argv_n = spec->argv_n ? 1 : 0,
+                                 .user = own_users_text(spec, &t->out->mem),
+                                 .container = spec->container,
+                                 .login = login,
+                                 .artifact = spec->artifact,
+                                 .network.mark = spec->network.confined ? RULESET_CONFINED : 0,
+                                 .network.mark_required = needs_mark(c, spec)});
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
                                          .wait = state_unstored(t->state),
                                          .move_data = {.number = ++c->transfers,
@@ -33,7 +51,8 @@ static bool has_other_image(const struct service_spec *is, const struct service_
 {
     return next->container.image.len &&
            (!bytes_equal(is->container.image, next->container.image) ||
-            !bytes_equal(is->container.digest, next->container.digest));
+            !bytes_equal(is->container.digest, next->container.digest) ||
+            !bytes_equal(is->container.login, next->container.login));
 }
 
 bool preflight_allows(struct context *c, struct turn *t, struct local *i, const struct service *s,
@@ -43,7 +62,7 @@ bool preflight_allows(struct context *c, struct turn *t, struct local *i, const 
     struct probed *p = &i->probed;
 
     if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec) ||
-        (!must_pass(next) && !has_other_image(i->spec, next)))
+        (!must_pass(next) && !has_other_image(i->spec, next) && !needs_mark(c, next)))
         return true;
     if (!ulid_equal(&p->version, &s->row.spec))
         *p = (struct probed){.version = s->row.spec, .strict = must_pass(next)};

@@ -4,13 +4,11 @@
 #include "control/host/rebind.h"
 #include "control/network/attachment.h"
 #include "control/network/network.h"
+#include "network/hosts_text.h"
 #include "network/network_names.h"
 
-#include <string.h>
-
-#define HOSTS_FILE     "/etc/hosts"
-#define HOSTS_LINE_MAX 512
-#define HOST_GATEWAY   "host-gateway" /* as with Docker: the address of the container's host */
+#define HOSTS_FILE   "/etc/hosts"
+#define HOST_GATEWAY "host-gateway" /* as with Docker: the address of the container's host */
 
 /* A container knows the names that its specification gives it by this file, unless it brings one of its own. */
 static bool has_hosts(const struct service_spec *spec)
@@ -20,36 +18,6 @@ static bool has_hosts(const struct service_spec *spec)
     for (uint32_t k = 0; k < spec->files_n; k++)
         has = has && !bytes_equal_str(spec->files[k].path, HOSTS_FILE);
     return has;
-}
-
-/* HOST of "HOST:PORT", "[HOST]:PORT" or "HOST". */
-static struct bytes host_of(struct bytes endpoint)
-{
-    const uint8_t *colon = endpoint.len ? memchr(endpoint.data, ':', endpoint.len) : NULL;
-    const uint8_t *end = endpoint.data + endpoint.len;
-
-    if (endpoint.len && endpoint.data[0] == '[') {
-        const uint8_t *close = memchr(endpoint.data, ']', endpoint.len);
-
-        return bytes_of(endpoint.data + 1, close ? (size_t)(close - endpoint.data) - 1 : 0);
-    }
-    if (!colon || memchr(colon + 1, ':', (size_t)(end - colon) - 1)) /* an IPv6 address alone */
-        return endpoint;
-    return bytes_of(endpoint.data, (size_t)(colon - endpoint.data));
-}
-
-/* A line for each address of "ADDR:PORT,ADDR:PORT", as long as there is room. */
-static void print_host(struct buf *out, struct bytes name, struct bytes addresses)
-{
-    for (size_t from = 0, at = 0; at <= addresses.len; at++) {
-        if (at < addresses.len && addresses.data[at] != ',' && addresses.data[at] != ' ')
-            continue;
-        if (at > from && out->len + HOSTS_LINE_MAX <= FILE_SPEC_TEXT_MAX)
-            buf_printf(out, BYTES_FMT " " BYTES_FMT "\n",
-                       BYTES_ARG(host_of(bytes_of(addresses.data + from, at - from))),
-                       BYTES_ARG(name));
-        from = at + 1;
-    }
 }
 
 /* Programs look up their own host name, to bind its address or to announce it. */
@@ -89,10 +57,10 @@ static struct file_spec hosts_file(const struct context *c, const struct local *
     buf_str(&text, "127.0.0.1 localhost\n::1 localhost ip6-localhost\n");
     print_own_name(&text, c, i, mem);
     for (uint32_t k = 0; k < container->hosts_n; k++)
-        print_host(&text, container->hosts[k].key,
-                   bytes_equal_str(container->hosts[k].value, HOST_GATEWAY)
-                       ? hostaddr_here(&c->host)
-                       : values_resolve(v, container->hosts[k].value, mem));
+        hosts_text_add(&text, FILE_SPEC_TEXT_MAX, container->hosts[k].key,
+                       bytes_equal_str(container->hosts[k].value, HOST_GATEWAY)
+                           ? hostaddr_here(&c->host)
+                           : values_resolve(v, container->hosts[k].value, mem));
     if (planned)
         network_names_write_hosts(&text, &c->network->plan, planned, FILE_SPEC_TEXT_MAX);
     struct file_spec file = {.path = bytes_str(HOSTS_FILE),

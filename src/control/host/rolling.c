@@ -99,6 +99,14 @@ static bool is_added(const struct context *c, const struct turn *t, const struct
     return added;
 }
 
+/* It was placed beside an instance of the former version, which goes on serving. */
+static bool has_predecessor(const struct catalog *c, const struct service *s, const struct local *i)
+{
+    const struct instance *first = slot_first(c, s, &i->slot);
+
+    return first && first->renews;
+}
+
 bool rolling_proven(const struct context *c, const struct turn *t, const struct local *i,
                     struct ulid *ret)
 {
@@ -106,14 +114,54 @@ bool rolling_proven(const struct context *c, const struct turn *t, const struct 
     struct progress p;
 
     if (!s || s->decided || !s->row.served || i->started_ms ||
-        !version_before(t->state, &s->id, &s->row.spec, ret) || is_added(c, t, s, i, ret))
+        !version_before(t->state, &s->id, &s->row.spec, ret) || is_added(c, t, s, i, ret) ||
+        has_predecessor(&c->catalog, s, i))
         return false;
     progress_look(&c->catalog, s, &p);
     return p.tries && !p.changed && !ulid_equal(instance_id(p.tries), &i->id);
 }
 
+static uint32_t parallelism(const struct context *c, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+
+    return spec && spec->parallelism ? spec->parallelism : 1;
+}
+
+/* Slots that are unhealthy count as being replaced. The last healthy one stops only when a replacement is healthy. */
+static bool is_in_batch(const struct context *c, const struct service *s, const struct local *i,
+                        const struct progress *p, bool starts_first)
+{
+    uint32_t most = parallelism(c, s), down = p->wanted > p->well ? p->wanted - p->well : 0;
+    uint32_t rank = most > 1 ? progress_rank(&c->catalog, s, &i->id) : PROGRESS_NO_RANK;
+
+    return rank != PROGRESS_NO_RANK && rank + down < most &&
+           (starts_first || p->changed || rank + 1 < p->well);
+}
+
+/* It is the only one of several that is healthy, and no instance has been so with the version that it is to stop
+ * for. */
+static bool is_last_one(const struct context *c, const struct service *s, const struct local *i)
+{
+    struct progress p;
+
+    if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec))
+        return false;
+    progress_look(&c->catalog, s, &p);
+    return progress_hangs_on_one(&p) && ulid_equal(instance_id(p.next), &i->id);
+}
+
+/* No host has room for its successor. The others of its batch may be stopping for that reason at the same moment. */
+static bool ends_the_batch(const struct context *c, const struct service *s, const struct local *i)
+{
+    struct progress p;
+
+    progress_look(&c->catalog, s, &p);
+    return p.wanted > 1 && !p.changed && progress_rank(&c->catalog, s, &i->id) + 1 == p.well;
+}
+
 static bool its_turn(const struct context *c, const struct turn *t, const struct service *s,
-                     struct local *i, kith_time *at_us)
+                     struct local *i, bool starts_first, kith_time *at_us)
 {
     struct progress p;
 
@@ -124,8 +172,10 @@ static bool its_turn(const struct context *c, const struct turn *t, const struct
         return p.changed > 0;
     bool back = all_are_back(t, s, &i->behind, &p, at_us); /* it also remembers what it sees */
 
-    return back && p.next && ulid_equal(instance_id(p.next), &i->id) &&
-           is_calm(t, &i->behind, &p, at_us) && needs_are_there(c, t, s, at_us);
+    bool next = back && p.next && ulid_equal(instance_id(p.next), &i->id) &&
+                is_calm(t, &i->behind, &p, at_us);
+
+    return (next || is_in_batch(c, s, i, &p, starts_first)) && needs_are_there(c, t, s, at_us);
 }
 
 /* What it differs in from what is wanted of it. */
@@ -200,13 +250,15 @@ static void look_around(const struct context *c, const struct service *s, struct
         b->most = well;
 }
 
-static bool takes_any_port(const struct service_spec *spec)
+/* An instance without ports on the host's network may listen on a port that Kith does not know, or be a singleton. */
+static bool takes_any_port(const struct service_spec *spec, enum update_order order)
 {
     for (uint32_t k = 0; k < spec->ports_n; k++) {
         if (spec->ports[k].port)
             return false;
     }
-    return spec->ports_n != 0;
+    return spec->ports_n || spec->network.mode == NETWORK_MODE_PRIVATE ||
+           order == UPDATE_ORDER_START_FIRST;
 }
 
 /* Others were started with its address: one that restarts keeps that, and another one would have them all restart. */
@@ -223,33 +275,48 @@ static bool is_known_by_address(const struct catalog *c, const struct service *s
     return false;
 }
 
-/* Two database servers in separate namespaces do not see each other's lock. */
-static bool writes_outside(const struct service_spec *spec)
+/* Two database servers in separate namespaces do not see each other's lock. Replicas that share a named volume are made
+ * for that; each may have a path of the host to itself. */
+static bool writes_alone(const struct service_spec *spec, bool several)
 {
-    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
-        const struct mount_spec *m = &spec->container.mounts[k];
+    const struct container_spec *box = &spec->container;
 
-        if (!m->read_only && (m->kind == MOUNT_KIND_VOLUME || m->kind == MOUNT_KIND_HOST ||
-                              m->kind == MOUNT_KIND_DEVICE))
+    for (uint32_t k = 0; k < box->mounts_n; k++) {
+        const struct mount_spec *m = &box->mounts[k];
+
+        if (!m->read_only && (m->kind == MOUNT_KIND_HOST || m->kind == MOUNT_KIND_DEVICE ||
+                              (m->kind == MOUNT_KIND_VOLUME && !several)))
+            return true;
+    }
+    for (uint32_t k = 0; k < box->volumes_n; k++) {
+        if (!box->volumes[k].read_only)
             return true;
     }
     return false;
 }
 
-static bool may_start_first(const struct service_spec *now, const struct service_spec *next)
+/* Of several replicas the others serve during a restart. One that is given its slot may take that for its identity. */
+static bool may_start_first(const struct context *c, const struct service *s, const struct local *i,
+                            const struct service_spec *next)
 {
-    return next->order == UPDATE_ORDER_DEFAULT ? !writes_outside(now) && !writes_outside(next)
-                                               : next->order == UPDATE_ORDER_START_FIRST;
+    bool several = service_wanted(&c->catalog, s) > 1;
+    bool shares = several && (i->spec->count > 1 || i->spec->scale.max > 1);
+
+    if (next->order != UPDATE_ORDER_DEFAULT)
+        return next->order == UPDATE_ORDER_START_FIRST;
+    if (several && (ulid_equal(&i->spec_id, &s->row.spec) || spec_uses(next, "slot")))
+        return false;
+    return !writes_alone(i->spec, shares) && !writes_alone(next, shares);
 }
 
-/* Two of it can run at once for a moment. One without ports may do something that nobody else is to do meanwhile. */
+/* Two of its slot can run at once for a moment. */
 static bool may_overlap(const struct context *c, const struct service *s, const struct local *i)
 {
     const struct service_spec *next = service_spec(&c->catalog, s);
 
     return i->state == INSTANCE_STATE_RUNNING && !i->former && !service_every_host(s) &&
-           service_wanted(&c->catalog, s) == 1 && takes_any_port(i->spec) && takes_any_port(next) &&
-           may_start_first(i->spec, next) && !next->apart && !hold_counts(i->spec) &&
+           takes_any_port(i->spec, next->order) && takes_any_port(next, next->order) &&
+           may_start_first(c, s, i, next) && !next->apart && !hold_counts(i->spec) &&
            !hold_counts(next) && i->spec->partition == PARTITION_AVAILABLE &&
            next->partition == PARTITION_AVAILABLE && !is_known_by_address(&c->catalog, s);
 }
@@ -298,18 +365,21 @@ enum rolling rolling_turn(struct context *c, struct turn *t, struct local *i, co
             return ROLLING_SIGNAL;
         break;
     case DIFFERS_CHECK:
-        if (!its_turn(c, t, s, i, at_us))
+        if (!its_turn(c, t, s, i, /* starts_first= */ false, at_us) || is_last_one(c, s, i))
             return ROLLING_WAITS;
         take_spec(c, t, i, /* other_check= */ true);
         return ROLLING_CURRENT;
     case DIFFERS:
         break;
     }
-    if (i->renews)
-        return renews_in_time(t, i, at_us) ? ROLLING_WAITS : ROLLING_RESTART;
-    if (!its_turn(c, t, s, i, at_us))
+    bool starts_first = !i->renews && differs == DIFFERS && may_overlap(c, s, i);
+
+    if (i->renews ? renews_in_time(t, i, at_us) : !its_turn(c, t, s, i, starts_first, at_us))
         return ROLLING_WAITS;
-    return differs == DIFFERS && may_overlap(c, s, i) ? ROLLING_RENEW : ROLLING_RESTART;
+    if (starts_first)
+        return ROLLING_RENEW;
+    return is_last_one(c, s, i) || (i->renews && ends_the_batch(c, s, i)) ? ROLLING_WAITS
+                                                                          : ROLLING_RESTART;
 }
 
 bool rolling_is_current(struct context *c, struct turn *t, struct local *i)
@@ -331,8 +401,11 @@ static bool is_missed(const struct context *c, const struct turn *t, const struc
     if (rebind_is_lost(i) || is_asked(c, i))
         return false;
     progress_look(&c->catalog, s, &p);
+    if (!p.well && p.wanted > 1 && !ulid_equal(&i->spec_id, &s->row.spec))
+        return true;
     p.well++; /* itself */
-    return !all_are_back(t, s, &i->behind, &p, &at_us);
+    return !all_are_back(t, s, &i->behind, &p, &at_us) &&
+           p.well + parallelism(c, s) <= p.wanted; /* else the others are replaced with it */
 }
 
 const char *rolling_is_off(struct context *c, struct turn *t, struct local *i)

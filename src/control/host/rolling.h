@@ -15,8 +15,11 @@
  * long as it takes. Whoever is not well is waited for, ROLLING_PATIENCE at most: when one gets well with what is new,
  * no healthy one was risked.
  *
- * The only instance of a service goes on while another one starts with what is new, and ends when that is well: where
- * all its ports are automatic, it has no data that count, and no other service was started with its address.
+ * With `parallelism` the following slots do not wait, as long as no more than that are being replaced or unhealthy. The
+ * last one of several that is healthy never stops for a version that no instance is healthy with.
+ *
+ * An instance goes on while another one of its slot starts with what is new, and ends when that is healthy, unless
+ * the two cannot run side by side (docs/services.md lists the cases).
  *
  * A slot whose host is lost meanwhile starts elsewhere with the version before, as long as somebody tries the new one
  * and nobody is well with it: a bad version takes one instance, whatever else happens. Slots with data that the

@@ -52,7 +52,7 @@ bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct 
     const char *why = bundles_open(&b, c, t->state, spec, mem);
     struct run_secret *all =
         arena_array(mem,
-                    spec->secrets_n + spec->container.mounts_n + b.env_n + b.files_n +
+                    1 + spec->secrets_n + spec->container.mounts_n + b.env_n + b.files_n +
                         b.entrypoint_n + b.command_n + b.healthcheck_n,
                     sizeof(*all));
     bool opened = !why;
@@ -70,6 +70,12 @@ bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct 
         if (mounts_cluster_secret(m))
             opened = add_secret(c, t, i, all, (struct secret_use){.name = m->secret}, mem);
     }
+    /* Without its login the image may still be here, or on another host. */
+    struct run_secret login = {.use.name = spec->container.login};
+
+    if (opened && login.use.name.len &&
+        !sealing_open(&login.value, c, t->state, login.use.name, mem))
+        all[i->run.secrets_n++] = login;
     if (!opened) {
         unsealing_end(i);
         local_write(c, t, i);

@@ -40,7 +40,7 @@ static bool is_needed(const struct context *c, const struct service *s, const st
     struct instance *other;
     uint32_t others = 0;
 
-    if (i->state != INSTANCE_STATE_RUNNING)
+    if (i->state != INSTANCE_STATE_RUNNING || i->renews) /* what is outdated fills no other slot */
         return false;
     INSTANCES_FOREACH (other, service_instances(s))
         others += instance_healthy(&c->catalog, other) && !ulid_equal(instance_id(other), &i->id) &&

@@ -148,8 +148,9 @@ static struct backends prefer_here(const struct builder *b, struct backends all)
 
 struct ordered_port {
     struct plan_port port;
-    uint32_t
-        order; /* of two services that were given one port in a partition, the older one keeps it */
+    /* Of two services that were given one port in a partition, the older claim keeps it: port_claim_is_older(). */
+    int64_t claimed_ms;
+    uint32_t order;
 };
 
 static void publish(struct builder *b, const struct private_service *s, struct backends anywhere,
@@ -171,6 +172,7 @@ static void publish(struct builder *b, const struct private_service *s, struct b
                                         .inside = (uint16_t)(want->inside + j),
                                         .backends = to.addresses,
                                         .backends_n = to.n},
+                                       want->claimed_ms,
                                        (uint32_t)(b->ports.len / sizeof(one))};
 
             PUSH(&b->ports, one);
@@ -178,12 +180,33 @@ static void publish(struct builder *b, const struct private_service *s, struct b
     }
 }
 
-static int compare_ports(const void *a, const void *b)
+static int compare_claims(const void *a, const void *b)
 {
     const struct ordered_port *x = a, *y = b;
-    int order = host_port_compare(&x->port.at, &y->port.at);
+    struct host_port one = x->port.at, other = y->port.at;
 
+    one.address = other.address = 0;
+    int order = host_port_compare(&one, &other);
+
+    if (!order && x->claimed_ms != y->claimed_ms)
+        return x->claimed_ms < y->claimed_ms ? -1 : 1;
     return order ? order : (x->order > y->order) - (x->order < y->order);
+}
+
+static int compare_ports(const void *a, const void *b)
+{
+    return host_port_compare(&((const struct plan_port *)a)->at,
+                             &((const struct plan_port *)b)->at);
+}
+
+/* `ports` ends with the older claims on the same port number. */
+static bool is_taken(const struct plan_port *ports, uint32_t n, const struct host_port *at)
+{
+    for (; n && ports[n - 1].at.port == at->port && ports[n - 1].at.protocol == at->protocol; n--) {
+        if (!at->address || !ports[n - 1].at.address || ports[n - 1].at.address == at->address)
+            return true;
+    }
+    return false;
 }
 
 static void finish_ports(struct builder *b)
@@ -193,11 +216,13 @@ static void finish_ports(struct builder *b)
     struct plan_port *ports = arena_array(b->in->mem, n, sizeof(*ports));
 
     if (n > 1)
-        qsort(all, n, sizeof(*all), compare_ports);
+        qsort(all, n, sizeof(*all), compare_claims);
     for (uint32_t k = 0; k < n; k++) {
-        if (!kept || host_port_compare(&ports[kept - 1].at, &all[k].port.at))
+        if (!is_taken(ports, kept, &all[k].port.at))
             ports[kept++] = all[k].port;
     }
+    if (kept > 1)
+        qsort(ports, kept, sizeof(*ports), compare_ports);
     b->plan->ports = ports;
     b->plan->ports_n = kept;
 }

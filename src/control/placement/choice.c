@@ -1,7 +1,9 @@
 #include "control/placement/choice.h"
 
 #include "control/common/context.h"
+#include "control/common/image_rows.h"
 #include "control/placement/hold.h"
+#include "wire/image_reference.h"
 
 bool choice_is_alone(const struct service_spec *spec)
 {
@@ -25,6 +27,7 @@ struct rules {
     bool alone;
     bool runs; /* some instance of the slot does */
     struct avoided avoided;
+    struct bytes image; /* in a failover of a container: the reference of its image */
 };
 
 /* One of the slot runs there, given up or not: a second copy would share its data, and its fate. NULL: anywhere. */
@@ -128,7 +131,8 @@ bool choice_renews(const struct catalog *c, const struct vacancy *v)
     return i && i->renews && instance_runs(c, i);
 }
 
-/* As tally_order(). Hosts on which much went wrong come last, whatever else speaks for them. */
+/* As tally_order(). Hosts on which much went wrong come last, whatever else speaks for them. In a failover, having
+ * the image counts for more than load. */
 static int compare(const struct rules *r, const struct tally_host *a, const struct tally_host *b)
 {
     const struct rests *rests = &r->context->resting;
@@ -138,6 +142,13 @@ static int compare(const struct rules *r, const struct tally_host *a, const stru
 
     if (a_rests != b_rests)
         return a_rests ? 1 : -1;
+    if (r->image.len && a->of_service == b->of_service && a->of_place == b->of_place &&
+        a->liked == b->liked && tally_crowds(a, r->spec) == tally_crowds(b, r->spec)) {
+        bool a_has = image_rows_has(r->turn->state, &a->node, r->image);
+
+        if (a_has != image_rows_has(r->turn->state, &b->node, r->image))
+            return a_has ? -1 : 1;
+    }
     return tally_order(r->spec, a, b);
 }
 
@@ -160,6 +171,9 @@ const struct tally_host *choice_best(struct place *place, const struct context *
     bool renews = choice_renews(&c->catalog, v);
     uint64_t best_score = 0; /* 0: not asked for yet */
 
+    if (rules.spec->container.image.len && v->former && !ulid_is_zero(&v->former->row.node) &&
+        !node_lives(&c->catalog, &v->former->row.node))
+        rules.image = image_reference_of(&rules.spec->container, &t->out->mem);
     *ret_fitting = 0;
     for (size_t k = 0; k < tally->count; k++) {
         const struct tally_host *h = &tally->hosts[k];

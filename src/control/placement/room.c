@@ -1,5 +1,6 @@
 #include "control/placement/room.h"
 
+#include "control/catalog/tags.h"
 #include "control/placement/choice.h"
 #include "control/placement/colocation.h"
 #include "control/placement/devices.h"
@@ -56,6 +57,18 @@ static void devices_missing(struct buf *out, const struct resources *needs)
     buf_str(out, " left: kithd --devices says what a host has");
 }
 
+static void wrong_architecture(struct buf *out, const struct catalog *c,
+                               const struct service_spec *spec, const struct ulid *node)
+{
+    const struct container_spec *box = &spec->container;
+
+    buf_str(out, "its image is built for ");
+    for (uint32_t k = 0; k < box->architectures_n; k++)
+        buf_printf(out, "%s" BYTES_FMT, k ? ", " : "", BYTES_ARG(box->architectures[k]));
+    buf_printf(out, ", and no host has that CPU architecture: build it for " BYTES_FMT,
+               BYTES_ARG(members_get(c->members, node)->row->architecture));
+}
+
 void room_explain(struct buf *out, const struct catalog *c, const struct service *s,
                   struct tally *tally)
 {
@@ -65,7 +78,7 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
     uint64_t cpu = 0, memory = 0, disk = 0;
     bool fits = false, lacks = true; /* devices, everywhere */
     bool alone = choice_is_alone(spec), taken = true;
-    bool barred = true, others = false, objected = false;
+    bool barred = true, others = false, objected = false, runs_image = false;
 
     tally_service(tally, c, s);
     for (size_t k = 0; k < tally->count; k++) {
@@ -78,6 +91,7 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
         fits = fits || tally_fits(h, spec);
         taken = taken && (h->of_service || !tally_fits(h, spec));
         barred = barred && h->barred;
+        runs_image = runs_image || tags_allow_image(members_get(c->members, &h->node), spec);
         objected = objected || h->objection.other.len;
         if (h->barred || h->objection.other.len) { /* its room is of no use */
             others = true;
@@ -111,6 +125,8 @@ void room_explain(struct buf *out, const struct catalog *c, const struct service
         buf_str(
             out,
             "a slot has no host yet: it is being placed, or the hosts with room have refused it");
+    else if (barred && !runs_image)
+        wrong_architecture(out, c, spec, &tally->hosts[0].node);
     else if (barred)
         buf_str(out, "no host has the tags that place.require names (`kithd --tag`)");
     else if (!most_cpu)

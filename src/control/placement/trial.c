@@ -162,6 +162,20 @@ static bool is_known(const struct turn *t, const struct service *s)
     return is;
 }
 
+/* When the version was applied, on this host's monotonic clock. */
+static kith_time applied_at(const struct turn *t, const struct service *s,
+                            const struct ulid *version)
+{
+    return t->now_us - (t->wall_us - version_applied_us(t->state, &s->id, version));
+}
+
+static bool is_cut_off(const struct place *place, const struct context *c, const struct turn *t,
+                       const struct service *s)
+{
+    return lost_since(&place->lost, applied_at(t, s, &s->row.spec)) >
+           members_alive(c->catalog.members);
+}
+
 void trial_settle(struct place *place, struct context *c, struct turn *t, const struct service *s,
                   kith_time *at_us)
 {
@@ -174,11 +188,14 @@ void trial_settle(struct place *place, struct context *c, struct turn *t, const 
     if (on_trial)
         progress_look(&c->catalog, s, &p);
     bool good = is_good(s, &p) || (on_trial && is_known(t, s));
+    bool cut_off = !good && p.tries && is_cut_off(place, c, t, s);
 
-    if (!good && p.tries)
+    if (cut_off) /* its time begins again after the partition */
+        *at_us = kith_time_min(*at_us, t->now_us + TRIAL_AGAIN);
+    if (!good && p.tries && !cut_off)
         trial = need(all, s, t->now_us);
     else
-        rest(all, s, good || p.changed >= p.wanted, t->now_us);
+        rest(all, s, good || cut_off || p.changed >= p.wanted, t->now_us);
     if (trial && p.changed > trial->changed) {
         trial->changed = p.changed;
         trial->since_us = t->now_us;
@@ -208,13 +225,44 @@ static bool is_new(const struct turn *t, const struct service *s, const struct s
            version_before(t->state, &s->id, &first, &before);
 }
 
-static void hear(struct context *c, struct turn *t, const struct mesh_info *info)
+/* It has had no healthy instance for some of the time since then. One that has completed its work does not count. */
+static bool was_down(const struct catalog *c, struct bytes name, int64_t since_ms)
+{
+    const struct service *s = catalog_find(c, name);
+    const struct instance *i;
+    struct arena mem = {0};
+    bool stayed = !s;
+
+    INSTANCES_FOREACH (i, service_instances(s))
+        stayed = stayed || i->succeeded ||
+                 (instance_healthy(c, i) && instance_says(i, &mem)->started_ms <= since_ms);
+    arena_deinit(&mem);
+    return !stayed;
+}
+
+static bool was_disturbed(const struct lost *lost, const struct catalog *c, const struct turn *t,
+                          const struct service *s, const struct service_spec *spec)
+{
+    kith_time since_us = applied_at(t, s, &s->row.spec);
+    int64_t since_ms = version_applied_us(t->state, &s->id, &s->row.spec) / KITH_MS;
+    bool was = lost_since(lost, since_us) || (lost->found_us && lost->found_us > since_us);
+
+    for (uint32_t k = 0; !was && k < spec->needs_n; k++)
+        was = was_down(c, spec->needs[k], since_ms);
+    for (uint32_t k = 0; !was && k < spec->depends_on_n; k++)
+        was = was_down(c, spec->depends_on[k].service, since_ms);
+    return was;
+}
+
+static void hear(const struct place *place, struct context *c, struct turn *t,
+                 const struct mesh_info *info)
 {
     const struct service *s = catalog_find(&c->catalog, info->service);
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
     struct arena mem = {0};
 
-    if (!spec || !ulid_equal(&s->row.spec, &info->bad_version) || !is_new(t, s, spec))
+    if (!spec || !ulid_equal(&s->row.spec, &info->bad_version) || !is_new(t, s, spec) ||
+        was_disturbed(&place->lost, &c->catalog, t, s, spec))
         return;
     const char *why = arena_printf(&mem,
                                    "%u of %u calls to it failed, many more than to the one before "
@@ -226,12 +274,13 @@ static void hear(struct context *c, struct turn *t, const struct mesh_info *info
     arena_deinit(&mem);
 }
 
-void trial_called(struct context *c, struct turn *t, const struct mesh_status *status)
+void trial_called(const struct place *place, struct context *c, struct turn *t,
+                  const struct mesh_status *status)
 {
     if (members_feature(c->catalog.members) < FEATURE_VERSIONS)
         return;
     for (uint32_t i = 0; i < status->services_n; i++) {
         if (!ulid_is_zero(&status->services[i].bad_version))
-            hear(c, t, &status->services[i]);
+            hear(place, c, t, &status->services[i]);
     }
 }

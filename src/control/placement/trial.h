@@ -12,6 +12,9 @@
  * A check may pass where every call fails: so whatever was decided, a version is bad, too, when the mesh of some host
  * finds within `rollback` that calls to it fail much more often than to the one before (mesh/rollouts.h).
  *
+ * Good versions fail too when their database is out of reach. So calls are no evidence once a host has been lost or has
+ * returned during that time, or a dependency was down. The smaller side of a partition never finds a version bad.
+ *
  * A version that starts and checks the same process as a good one, or as the first of all, is good at once: who gives a
  * service that is ill another fallback or count keeps it.
  *
@@ -58,6 +61,7 @@ void trials_deinit(struct trials *all);
 void trial_settle(struct place *place, struct context *c, struct turn *t, const struct service *s,
                   kith_time *at_us);
 /* What the mesh of this host says; once a second. */
-void trial_called(struct context *c, struct turn *t, const struct mesh_status *status);
+void trial_called(const struct place *place, struct context *c, struct turn *t,
+                  const struct mesh_status *status);
 
 #endif

@@ -1,5 +1,6 @@
 #include "control/requests/answer.h"
 
+#include "control/catalog/mentions.h"
 #include "control/catalog/realm_rows.h"
 #include "control/catalog/references.h"
 #include "control/catalog/service_status.h"
@@ -46,11 +47,12 @@ static void list_aliases(const struct context *c, const struct service *s,
                          struct service_info *info, struct arena *mem)
 {
     struct ulid *aliases = arena_array(mem, SERVICE_INFO_ALIASES_MAX_ITEMS, sizeof(*aliases));
-    struct service *other;
 
     info->aliases = aliases;
-    SERVICES_FOREACH(other, &c->catalog)
-    {
+    for (const struct mention *m = mentions_first(&c->catalog, s->row.name); m;
+         m = mentions_next(m)) {
+        const struct service *other = m->service;
+
         if (other != s && other->known && bytes_equal(other->row.name, s->row.name) &&
             info->aliases_n < SERVICE_INFO_ALIASES_MAX_ITEMS)
             aliases[info->aliases_n++] = other->id;
@@ -104,6 +106,10 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
 
     if (!info->problem.len)
         info->problem = explain_broken_rule(&c->catalog, s, tally);
+    if (spec) {
+        info->image = spec->container.image;
+        info->digest = spec->container.digest;
+    }
     info->promises = spec && (spec->sla.available_ppm || spec->sla.latency_p95_ms);
     if (spec && asked->functions) {
         info->functions = spec->functions;

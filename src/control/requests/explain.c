@@ -1,10 +1,12 @@
 #include "control/requests/explain.h"
 
 #include "control/catalog/affinity.h"
+#include "control/catalog/bus.h"
 #include "control/catalog/edges.h"
 #include "control/catalog/realm_rows.h"
 #include "control/commands/draft.h"
 #include "control/common/reply.h"
+#include "control/control_internal.h"
 #include "control/healing/heal_requests.h"
 #include "control/placement/colocation.h"
 #include "control/placement/hold.h"
@@ -12,10 +14,13 @@
 #include "control/placement/regroup.h"
 #include "control/placement/room.h"
 #include "control/requests/find_instance.h"
+#include "control/requests/https_requests.h"
+#include "control/requests/ingress_requests.h"
 #include "control/requests/jobs.h"
 #include "control/requests/lines.h"
 #include "control/requests/mesh_report.h"
 #include "control/requests/rollout.h"
+#include "control/requests/why_claims.h"
 #include "control/requests/why_image.h"
 #include "control/scaling/scaling.h"
 #include "wire/text.h"
@@ -481,9 +486,18 @@ static void why_healed(struct lines *l, const struct turn *t, const struct servi
         lines_add(l, BYTES_FMT, BYTES_ARG(lines[i]));
 }
 
-void explain_why(struct place *place, const struct mesh_told *mesh, const struct scaling *scaling,
-                 struct context *c, struct turn *t, const struct incoming *in)
+static void why_off_the_bus(struct lines *l, const struct catalog *c, const struct service *s)
 {
+    struct buf why = {0};
+
+    if (bus_excludes(c, s, &why))
+        lines_add(l, "it has no access to the message bus: %s", buf_cstr(&why));
+    buf_deinit(&why);
+}
+
+void explain_why(struct control *control, struct turn *t, const struct incoming *in)
+{
+    struct context *c = &control->context;
     struct lines l = {0};
     struct get_why request;
     struct arena mem = {0};
@@ -498,17 +512,21 @@ void explain_why(struct place *place, const struct mesh_told *mesh, const struct
     const struct instance *i = s ? NULL : find_instance(c, request.what);
 
     if (s) {
-        why_service(&l, place, c, t, s);
-        why_scaled(&l, scaling, c, t, s);
+        why_service(&l, &control->place, c, t, s);
+        why_claims(&l, &c->catalog, in->rights, s);
+        why_scaled(&l, &control->scaling, c, t, s);
         why_healed(&l, t, s);
-        mesh_told_explain(&l, mesh, c, t->state, service_spec(&c->catalog, s));
+        why_off_the_bus(&l, &c->catalog, s);
+        mesh_told_explain(&l, &control->mesh, c, t->state, service_spec(&c->catalog, s));
+        ingress_explain(&l, c, t->state, service_spec(&c->catalog, s));
+        https_explain(&l, c, t, s);
     } else if (i) {
         why_instance(&l, c, i);
     }
     if (!s && !i) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "%s", find_instance_failure(c, request.what, &mem));
     } else {
-        lines_answer(&l, t, in);
+        why_output_answer(control, t, in, &l, s, i);
     }
     lines_deinit(&l);
     arena_deinit(&mem);

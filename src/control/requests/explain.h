@@ -7,12 +7,10 @@
 #include "control/common/context.h"
 #include "control/placement/rank.h"
 
-struct mesh_told;
-struct scaling;
+struct control;
 struct place;
 
-void explain_why(struct place *place, const struct mesh_told *mesh, const struct scaling *scaling,
-                 struct context *c, struct turn *t, const struct incoming *in);
+void explain_why(struct control *control, struct turn *t, const struct incoming *in);
 /* Why a service is not at its count; empty when it is. In the arena of `tally`, which several of these share. */
 struct bytes explain_problem(const struct place *place, const struct context *c,
                              const struct service *s, struct tally *tally);

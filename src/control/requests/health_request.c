@@ -1,6 +1,7 @@
 #include "control/requests/health_request.h"
 
 #include "control/catalog/service_status.h"
+#include "control/common/check_text.h"
 #include "control/control_internal.h"
 #include "control/requests/find_instance.h"
 #include "control/requests/score.h"
@@ -166,6 +167,7 @@ static bool look_for_instance(struct control *c, struct turn *t, const struct in
 {
     const struct instance *i = find_instance(&c->context, what);
 
+    w->hides_output = i && !check_text_may_read(in, i->service->row.name);
     if (i && !w->forwarded && can_be_asked(&c->context, instance_node(i))) {
         w->node = *instance_node(i);
         w->patience_us = PATIENCE;

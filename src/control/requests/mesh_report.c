@@ -50,6 +50,28 @@ static void note_fallbacks(const struct mesh_status *old, const struct mesh_stat
     }
 }
 
+static uint32_t count_limited(const struct mesh_info *info)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; info && i < info->endpoints_n; i++)
+        n += info->endpoints[i].limit != 0;
+    return n;
+}
+
+static void note_limits(const struct mesh_status *old, const struct mesh_status *now,
+                        const struct turn *t)
+{
+    for (uint32_t i = 0; i < now->services_n; i++) {
+        const struct mesh_info *m = &now->services[i];
+
+        if (count_limited(m) && !count_limited(find(old, m->service)))
+            journal_add(
+                t->journal, t->wall_us / KITH_MS, "sheds-load", m->service,
+                "it is overloaded: this host limits its concurrent requests, and refuses the rest");
+    }
+}
+
 void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn *t)
 {
     struct mesh_status old = m->status;
@@ -65,6 +87,7 @@ void mesh_told_take(struct mesh_told *m, struct bytes status, const struct turn 
         m->status = (struct mesh_status){0};
     m->heard = true;
     note_fallbacks(&old, &m->status, t);
+    note_limits(&old, &m->status, t);
     arena_deinit(&of_old);
 }
 
@@ -145,6 +168,11 @@ void mesh_told_explain(struct lines *l, const struct mesh_told *m, const struct 
                                     "until HAProxy has to read its file again"
                                   : "nobody comes in by https on this host",
                   BYTES_ARG(m->status.certificates));
+    if (count_limited(info))
+        lines_add(
+            l,
+            "it is overloaded: this host limits the concurrent requests to %u of its endpoints, and answers the rest with 503 (shed_load)",
+            (unsigned)count_limited(info));
     if (info->panic)
         lines_add(l, "so many of its endpoints fail that the mesh of this host leaves out none");
     if (info->falls_back)

@@ -2,6 +2,7 @@
 
 #include "control/catalog/service_status.h"
 #include "control/catalog/versions.h"
+#include "control/common/check_text.h"
 #include "control/common/context.h"
 #include "control/requests/find_instance.h"
 #include "wire/text.h"
@@ -27,7 +28,12 @@ void reads_reply(struct turn *t, const struct read_wait *w, enum wire_kind kind,
     if (!w->route) /* this peer asked by itself */
         return;
     if (!w->forwarded) {
+        if (w->hides_output && kind == WIRE_HEALTH_REPORT) {
+            check_text_filter_report(&out, payload);
+            payload = buf_bytes(&out);
+        }
         post_reply(t->post, t->out, w->route, kind, payload, w->correlation);
+        buf_deinit(&out);
         return;
     }
     struct forwarded answer = {.kind = (uint16_t)kind, .payload = payload};

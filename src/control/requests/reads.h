@@ -19,6 +19,7 @@ struct read_wait {
     uint64_t route;       /* who asked */
     uint64_t correlation;
     bool forwarded;        /* asked by another peer for its client */
+    bool hides_output;     /* the client may not read what checks printed (common/check_text.h) */
     kith_time patience_us; /* READS_PATIENCE, unless it is set before the read is under way */
     kith_time until_us;
 };

@@ -30,6 +30,8 @@
 #include "control/requests/explain.h"
 #include "control/requests/graph_requests.h"
 #include "control/requests/health_request.h"
+#include "control/requests/https_requests.h"
+#include "control/requests/ingress_requests.h"
 #include "control/requests/jobs.h"
 #include "control/requests/outlook.h"
 #include "control/requests/port_report.h"
@@ -146,7 +148,7 @@ static bool receive_question(struct control *c, struct turn *t, const struct inc
         return true;
     case WIRE_GET_WHY:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
-            explain_why(&c->place, &c->mesh, &c->scaling, &c->context, t, in);
+            explain_why(c, t, in);
         return true;
     case WIRE_GET_WHY_NOT:
         if (allowed(t, in, AUTHORITY_READ, (struct bytes){0}))
@@ -453,6 +455,23 @@ static bool receive_votes(struct control *c, struct turn *t, const struct incomi
     return true;
 }
 
+static bool receive_ingress(struct control *c, struct turn *t, const struct incoming *in)
+{
+    uint32_t kind = in->envelope->kind;
+
+    if (kind != WIRE_GET_INGRESS && kind != WIRE_PUT_INGRESS && !https_is_request(kind))
+        return false;
+    if (!allowed(t, in, authority_verb_of(kind), (struct bytes){0}))
+        ; /* it has been answered */
+    else if (https_is_request(kind))
+        https_answer(&c->context, t, in);
+    else if (kind == WIRE_GET_INGRESS)
+        ingress_answer_get(&c->context, t, in);
+    else
+        ingress_answer_put(&c->context, t, in);
+    return true;
+}
+
 static bool receive_stacks(struct control *c, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
@@ -486,7 +505,8 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
     if (receive_question(c, t, in) || receive_peer(c, t, in) || receive_registration(c, t, in) ||
         receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
         receive_stacks(c, t, in) || receive_flags(c, t, in) || receive_graph(c, t, in) ||
-        receive_votes(c, t, in) || receive_registry(c, t, in) || receive_storage(c, t, in))
+        receive_votes(c, t, in) || receive_registry(c, t, in) || receive_storage(c, t, in) ||
+        receive_ingress(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:
@@ -550,7 +570,8 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
             (void)receive_keys(&c->store, &c->context, t, in, kind, /* forwarded= */ false);
         return true;
     case WIRE_FORWARDED:
-        if (!forwarding_receive(&c->store, t, in) && !check_now_forwarded(&c->check_asks, t, in))
+        if (!forwarding_receive(&c->store, t, in) && !check_now_forwarded(&c->check_asks, t, in) &&
+            !why_output_forwarded(&c->why_waits, t, in))
             reads_forwarded(&c->reads, t, in);
         return true;
     default:

@@ -69,7 +69,7 @@ void rollout_print_waits(struct buf *out, const struct place *place, const struc
     } else if (p->sick) {
         print_place(out, c, p->sick);
         if (p->sick->state == INSTANCE_STATE_RUNNING)
-            buf_str(out, " is not up for long enough yet");
+            buf_str(out, " has not been up for min_up, or does not listen yet");
         else
             buf_printf(out, ": %s, " BYTES_FMT,
                        instance_state_name((enum instance_state)p->sick->state),
@@ -78,11 +78,14 @@ void rollout_print_waits(struct buf *out, const struct place *place, const struc
         print_place(out, c, p->next);
         buf_str(out, " is next");
     } else {
-        buf_printf(out, "%u run", service_running(&c->catalog, s));
+        buf_printf(out, "running instances: %u", service_running(&c->catalog, s));
     }
     arena_deinit(&mem);
     if (p->next && p->sick)
-        buf_str(out, "; the others stay as they are until it is well");
+        buf_str(out, "; the update waits for it");
+    else if (progress_hangs_on_one(p) && !p->next->renews)
+        buf_str(out, "; the last healthy instance does not stop for an untried version: make room "
+                     "for another one, or scale to 1");
     if (p->next)
         print_needs(out, c, t, s);
     if (p->tries && members_feature(c->catalog.members) < FEATURE_VERSIONS)
@@ -99,6 +102,12 @@ static void fill_version(const struct state *state, const struct service *s, con
     *ret = (struct version_info){.at_ms = hlc_wall_us(row->version.minor) / KITH_MS};
     memcpy(ret->id.b, row->key.data + sizeof(ret->id.b), sizeof(ret->id.b));
     ret->runs = ulid_equal(&ret->id, &s->row.spec);
+    const struct service_spec *spec = version_spec(state, &s->id, &ret->id, mem);
+
+    if (spec) {
+        ret->image = spec->container.image;
+        ret->digest = spec->container.digest;
+    }
     if (version_verdict(state, &s->id, &ret->id, &verdict, mem)) {
         ret->state = verdict.bad ? VERSION_STATE_BAD : VERSION_STATE_GOOD;
         ret->why = arena_bytes(mem, verdict.why);
@@ -182,6 +191,7 @@ void rollout_answer(struct place *place, struct context *c, struct turn *t,
                              .wanted = p.wanted,
                              .well = p.well,
                              .changed = p.changed,
+                             .by_version = true,
                              .back = rollout_back(t->state, s, &mem)};
 
     if (!answer.settled)

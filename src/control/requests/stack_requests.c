@@ -4,6 +4,7 @@
 #include "control/catalog/versions.h"
 #include "control/commands/deploy.h"
 #include "control/commands/resize.h"
+#include "control/commands/spec_claims.h"
 #include "control/common/reply.h"
 #include "control/host/preflight.h"
 #include "control/network/confining.h"
@@ -11,6 +12,7 @@
 #include "control/placement/hold.h"
 #include "control/placement/room.h"
 #include "control/requests/rollout.h"
+#include "wire/ingress_names.h"
 #include "wire/text.h"
 
 #include <string.h>
@@ -391,6 +393,28 @@ static void compare_seeds(struct changes *all, const struct container_spec *is,
     next->mounts = mounts;
 }
 
+static bool has_ingress_name(const struct mesh_spec *mesh, struct bytes host)
+{
+    for (uint32_t k = 0; k < ingress_names_count(mesh); k++) {
+        if (ingress_name_equal(ingress_names_get(mesh, k).host, host))
+            return true;
+    }
+    return false;
+}
+
+/* A site goes offline by that, which "mesh" alone does not tell. */
+static void note_dropped_names(struct changes *all, const struct mesh_spec *is,
+                               const struct mesh_spec *next, struct arena *mem)
+{
+    for (uint32_t k = 0; k < ingress_names_count(is); k++) {
+        struct bytes host = ingress_names_get(is, k).host;
+
+        if (!has_ingress_name(next, host))
+            note(all, arena_printf(mem, "stops serving " BYTES_FMT,
+                                   BYTES_ARG(wire_text_clip(host, PLAN_VOLUME_NAME_MAX))));
+    }
+}
+
 static struct plan_step plan_service(const struct context *c, const struct turn *t,
                                      const struct service_spec *spec, const struct bundle *bundle,
                                      struct arena *mem)
@@ -416,6 +440,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
         compare_variables(all, &former, bundle, mem);
         bundles_wipe(&former);
     }
+    note_dropped_names(all, &is->mesh, &spec->mesh, mem);
     step.changes = all->items;
     step.changes_n = all->count;
     step.action = all->count          ? PLAN_ACTION_UPDATE
@@ -459,7 +484,7 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
         return;
     }
     struct apply apply = {
-        .specs = confining_apply(&c->catalog, in, request.specs, request.specs_n, &mem),
+        .specs = confining_apply(&c->catalog, t, in, request.specs, request.specs_n, &mem),
         .specs_n = request.specs_n,
         .deployment = &request.deployment};
     struct ulid *ids = arena_array(&mem, apply.specs_n, sizeof(*ids));
@@ -469,7 +494,10 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
 
         ids[k] = s ? s->id : turn_ulid(t);
     }
-    if (deploy_prepare(&d, c, t, &apply, ids, &mem, &why))
+    apply.specs = spec_claims_apply(
+        &(struct spec_claims){.catalog = &c->catalog, .turn = t, .who = in->rights, .mem = &mem},
+        apply.specs, apply.specs_n);
+    if (deploy_prepare(&d, c, t, in->rights, &apply, ids, &mem, &why))
         answer_plan(c, t, in, &d, &mem);
     else
         turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT "%s%s", BYTES_ARG(why.service),

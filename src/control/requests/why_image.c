@@ -1,6 +1,6 @@
 #include "control/requests/why_image.h"
 
-#include "control/storage/image_rows.h"
+#include "control/common/image_rows.h"
 #include "wire/image_reference.h"
 
 /* Whether `path` is the directory `at` or lies below it. */
@@ -29,7 +29,8 @@ void why_image(struct lines *l, const struct context *c, const struct turn *t,
     struct image_row image;
 
     if (!spec || !spec->container.image.len ||
-        !image_rows_find(c, t, image_reference_of(&spec->container, &l->mem), &image, &l->mem))
+        !image_rows_find(&c->catalog, t, image_reference_of(&spec->container, &l->mem), &image,
+                         &l->mem))
         return;
     for (uint32_t k = 0; k < image.volumes_n; k++) {
         if (!is_mounted(&spec->container, image.volumes[k]))

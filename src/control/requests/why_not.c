@@ -1,5 +1,6 @@
 #include "control/requests/why_not.h"
 
+#include "control/catalog/tags.h"
 #include "control/common/reply.h"
 #include "control/placement/choice.h"
 #include "control/placement/colocation.h"
@@ -52,6 +53,18 @@ static void say_objection(struct lines *l, const struct objection *o)
     colocation_print(&why, o);
     lines_add(l, "it %s", buf_cstr(&why));
     buf_deinit(&why);
+}
+
+static void say_tags(struct lines *l, const struct service_spec *spec, const struct member *host)
+{
+    if (host && !tags_allow_image(host, spec))
+        lines_add(l,
+                  "its CPU is " BYTES_FMT ", and the image is for " BYTES_FMT
+                  "%s: build the image for that architecture",
+                  BYTES_ARG(host->row->architecture), BYTES_ARG(spec->container.architectures[0]),
+                  spec->container.architectures_n > 1 ? " and others" : "");
+    else
+        lines_add(l, "it lacks a tag that place.require names (`kithd --tag`)");
 }
 
 static void say_room(struct lines *l, const struct service_spec *spec, const struct tally_host *h)
@@ -119,7 +132,7 @@ static void say_choice(struct lines *l, struct place *place, const struct contex
                   v->service->job ? "" : "; `kith move` takes them along");
         break;
     case CHOICE_TAGS:
-        lines_add(l, "it lacks a tag that place.require names (`kithd --tag`)");
+        say_tags(l, spec, members_get(c->catalog.members, &h->node));
         break;
     case CHOICE_NEIGHBOURS:
         say_objection(l, &h->objection);

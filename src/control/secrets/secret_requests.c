@@ -1,6 +1,7 @@
 #include "control/secrets/secret_requests.h"
 
 #include "base/label.h"
+#include "control/catalog/certificate_rows.h"
 #include "control/common/reply.h"
 
 #define NAMED_MAX 3 /* services that a message names */
@@ -19,7 +20,7 @@ static void find_users(struct users *ret, const struct context *c, struct bytes 
     {
         const struct service_spec *spec =
             s->known && s->row.desired != DESIRED_REMOVED ? service_spec(&c->catalog, s) : NULL;
-        bool uses = false;
+        bool uses = spec && bytes_equal(spec->mesh.certificate, name);
 
         for (uint32_t k = 0; spec && k < spec->secrets_n; k++)
             uses = uses || bytes_equal(spec->secrets[k].name, name);
@@ -70,7 +71,7 @@ static uint32_t count_secrets(const struct turn *t)
     uint32_t n = 0;
 
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_SECRET, &row);)
-        n++;
+        n += label_ok(row.key); /* the others are Kith's own */
     return n;
 }
 
@@ -176,6 +177,11 @@ static void drop(const struct context *c, struct turn *t, const struct incoming 
     if (!label_ok(name) || !state_get(t->state, TABLE_ID_SECRET, name)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "there is no secret " BYTES_FMT ": `kith secret list` shows those that there are",
+                  BYTES_ARG(name));
+    } else if (certificate_settings_use_secret(t->state, name)) {
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "the secret " BYTES_FMT
+                  " is used by the DNS challenge: change that with `kith certs dns` first",
                   BYTES_ARG(name));
     } else if (users.n) {
         print_users(&text, &users);

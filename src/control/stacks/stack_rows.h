@@ -15,6 +15,7 @@ enum stack_row_kind {
     STACK_SERVICE = ROLEBOOK_STACK_SERVICE,
     STACK_VOLUME = 'v',
     STACK_NETWORK = 'n',
+    STACK_PUSHED_TAG = 'i', /* control/storage/pushed_tags.h */
 };
 
 /* The result lies in mem. False: there is no such row. */

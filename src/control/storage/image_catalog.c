@@ -2,6 +2,7 @@
 
 #include "control/catalog/service_status.h"
 #include "control/catalog/versions.h"
+#include "control/storage/pushed_tags.h"
 #include "wire/image_reference.h"
 #include "wire/text.h"
 
@@ -71,7 +72,8 @@ static void add_version(struct listing *l, const struct service *s, const struct
     if (spec && spec->container.image.len)
         l->items[l->count++] =
             (struct named_image){.reference = image_reference_of(&spec->container, l->mem),
-                                 .current = ulid_equal(version, &s->row.spec)};
+                                 .current = ulid_equal(version, &s->row.spec),
+                                 .service = s};
     arena_deinit(&mem);
 }
 
@@ -192,8 +194,12 @@ static struct image_entry *find_hosts(const struct listing *l, const struct cont
 struct named_images image_catalog_make(const struct context *c, const struct turn *t,
                                        const struct ulid *services, size_t count, struct arena *mem)
 {
-    struct listing l = {t, arena_array(mem, 3 * count + 1, sizeof(*l.items)), 0, mem};
+    struct pushed_references pushed = pushed_tags_kept(t->state, services, count, mem);
+    struct listing l = {t, arena_array(mem, 3 * count + pushed.count + 1, sizeof(*l.items)), 0,
+                        mem};
 
+    for (size_t k = 0; k < pushed.count; k++)
+        l.items[l.count++] = (struct named_image){.reference = pushed.items[k]};
     for (size_t k = 0; k < count; k++) {
         const struct service *s = catalog_get(&c->catalog, &services[k]);
 

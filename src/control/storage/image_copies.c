@@ -1,13 +1,19 @@
 #include "control/storage/image_copies.h"
 
+#include "base/hlc.h"
 #include "base/mem.h"
 #include "control/catalog/service_status.h"
+#include "control/catalog/tags.h"
+#include "control/common/reply.h"
 #include "control/storage/image_catalog.h"
+#include "control/storage/image_list.h"
+#include "control/storage/pushed_tags.h"
 #include "state/hash.h"
 
 #include <string.h>
 
-#define ID_BYTES sizeof(struct ulid)
+#define ID_BYTES  sizeof(struct ulid)
+#define PRUNE_KEY "images/prune" /* of table cluster; each write is a request */
 
 struct standby_copy {
     struct standby_copy *next;
@@ -91,41 +97,158 @@ static void forget_removed(struct buf *ids, const struct turn *t)
     ids->len = kept;
 }
 
+static bool is_in_use(const struct image_copies *all)
+{
+    return all->services.len || all->has_tags;
+}
+
 static void load(struct image_copies *all, const struct context *c, const struct turn *t)
 {
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_SPEC, &row);)
         note_spec(&all->services, &row);
     all->loaded = true;
-    all->stale = all->services.len || state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self));
+    all->has_tags = pushed_tags_exist(t->state);
+    all->stale = is_in_use(all) || state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self));
 }
 
-void image_copies_row(struct image_copies *all, struct context *c, const struct row *row)
+void image_copies_row(struct image_copies *all, struct context *c, const struct turn *t,
+                      const struct row *row)
 {
     bool of_service = row->table == TABLE_ID_SPEC || row->table == TABLE_ID_SERVICE ||
-                      row->table == TABLE_ID_VERSION;
+                      row->table == TABLE_ID_VERSION || row->table == TABLE_ID_COUNT ||
+                      row->table == TABLE_ID_PLACEMENT;
     bool of_hosts = row->table == TABLE_ID_IMAGE || row->table == TABLE_ID_MEMBER ||
                     row->table == TABLE_ID_VERDICT;
 
+    if (row->table == TABLE_ID_CLUSTER && bytes_equal_str(row->key, PRUNE_KEY) &&
+        t->wall_us - hlc_wall_us(row->version.minor) < IMAGE_COPIES_PRUNE_FRESH &&
+        state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self)))
+        all->prune_due = all->stale = c->dirty = true;
     if (row->table == TABLE_ID_SPEC && all->loaded)
         note_spec(&all->services, row);
-    if (of_service ? has_service(&all->services, row->key.data) : of_hosts && all->services.len)
+    if (of_service ? has_service(&all->services, row->key.data) : of_hosts && is_in_use(all))
         all->stale = c->dirty = true;
+    if (pushed_tags_is_row(row)) {
+        all->has_tags = pushed_tags_exist(t->state);
+        all->hurry_until_us = t->now_us + IMAGE_COPIES_HURRY;
+        all->stale = c->dirty = true;
+    }
 }
 
-/* ---- second copies ---- */
+/* ---- standby copies ---- */
 
-/* How many live hosts without the image come before this one. */
+static bool holds(const struct named_image *image, const struct ulid *node)
+{
+    for (uint32_t k = 0; k < image->holders; k++) {
+        if (ulid_equal(&image->hosts[k].node, node))
+            return true;
+    }
+    return false;
+}
+
+static bool could_take_over(const struct context *c, const struct named_image *image,
+                            const struct member *m)
+{
+    const struct service_spec *spec =
+        image->service ? service_spec(&c->catalog, image->service) : NULL;
+
+    return m && spec && tags_allow(m, spec) && !drains_has(&c->drains, &m->id);
+}
+
+/* How many live hosts without the image come before this one. Those that could run its service come first. */
 static uint32_t turn_of(const struct context *c, const struct named_image *image)
 {
     const struct members *members = c->catalog.members;
-    uint64_t own = hash64_pair(image->reference, ulid_bytes(&c->self));
+    /* All versions of a pushed image have the same order, so that the second host has their common layers. */
+    struct bytes key = image_reference_is_pushed(image->reference)
+                           ? image_reference_owner(image->reference).name
+                           : image->reference;
+    uint64_t own = hash64_pair(key, ulid_bytes(&c->self));
+    bool able = could_take_over(c, image, members_get(members, &c->self));
     uint32_t before = 0;
 
     for (const struct member *m = members_first(members); m && before < IMAGE_COPIES_TURNS;
-         m = members_next(members, m))
-        before += node_lives(&c->catalog, &m->id) && !ulid_equal(&m->id, &image->hosts[0].node) &&
-                  hash64_pair(image->reference, ulid_bytes(&m->id)) > own;
+         m = members_next(members, m)) {
+        if (!node_lives(&c->catalog, &m->id) || holds(image, &m->id))
+            continue;
+        bool other = could_take_over(c, image, m);
+
+        before += other != able ? other : hash64_pair(key, ulid_bytes(&m->id)) > own;
+    }
     return before;
+}
+
+/* How many more hosts should have it for a failover. */
+static uint32_t standbys_missing(const struct context *c, const struct named_image *image)
+{
+    uint32_t standbys = 0;
+
+    if (!image->service || !service_wanted(&c->catalog, image->service) ||
+        image->holders >= IMAGE_CATALOG_HOLDERS)
+        return 0;
+    for (uint32_t k = 0; k < image->holders; k++) {
+        const struct ulid *node = &image->hosts[k].node;
+
+        standbys += !service_is_placed_on(image->service, node) &&
+                    could_take_over(c, image, members_get(c->catalog.members, node));
+    }
+    return standbys < IMAGE_COPIES_STANDBYS ? IMAGE_COPIES_STANDBYS - standbys : 0;
+}
+
+static uint64_t size_of(const struct context *c, const struct turn *t,
+                        const struct named_image *image)
+{
+    struct arena mem = {0};
+    struct image_row row;
+    uint64_t bytes = image_rows_find(&c->catalog, t, image->reference, &row, &mem) ? row.bytes : 0;
+
+    arena_deinit(&mem);
+    return bytes;
+}
+
+/* What is left of this host's budget after the standby copies that it has. */
+static uint64_t budget_left(const struct context *c, const struct turn *t,
+                            const struct named_images *named)
+{
+    const struct member *self = members_get(c->catalog.members, &c->self);
+    uint64_t disk = self && self->row ? self->row->capacity.disk_bytes : 0;
+    uint64_t budget = disk ? disk / IMAGE_COPIES_DISK_SHARE : UINT64_MAX, used = 0;
+
+    for (uint32_t k = 0; k < named->catalog.images_n; k++) {
+        const struct named_image *image = &named->items[k];
+
+        if (image->here && image->current && image->service &&
+            !service_is_placed_on(image->service, &c->self))
+            used += size_of(c, t, image);
+    }
+    return used < budget ? budget - used : 0;
+}
+
+/* When this host is to copy it; KITH_NEVER: it is not. Takes its size from *budget. */
+static kith_time delay_of(const struct context *c, const struct turn *t,
+                          const struct named_image *image, uint64_t *budget)
+{
+    if (image_reference_is_pushed(image->reference) && !image->here && image->holders == 1) {
+        uint32_t before = turn_of(c, image);
+
+        return before < IMAGE_COPIES_TURNS ? before * IMAGE_COPIES_PUSHED_TURN : KITH_NEVER;
+    }
+    if (!image->current || image->here || !image->holders)
+        return KITH_NEVER;
+    bool able = could_take_over(c, image, members_get(c->catalog.members, &c->self));
+    uint32_t missing = able ? standbys_missing(c, image) : 0;
+    uint64_t bytes = missing ? size_of(c, t, image) : 0;
+
+    if (bytes > *budget)
+        missing = 0;
+    uint32_t turn = missing || image->holders == 1 ? turn_of(c, image) : IMAGE_COPIES_TURNS;
+
+    if (turn >= IMAGE_COPIES_TURNS)
+        return KITH_NEVER;
+    *budget -= missing ? bytes : 0;
+    uint32_t at_once = missing ? missing : 1;
+
+    return IMAGE_COPIES_DELAY + (turn < at_once ? 0 : turn - at_once + 1) * IMAGE_COPIES_TURN;
 }
 
 /* Unlinks it from the list. NULL: it is not there. */
@@ -144,19 +267,19 @@ static void plan_copies(struct image_copies *all, const struct context *c, const
                         const struct named_images *named)
 {
     struct standby_copy *former = all->copies, **end = &all->copies;
+    uint64_t budget = budget_left(c, t, named);
 
     for (uint32_t k = 0; k < named->catalog.images_n; k++) {
         const struct named_image *image = &named->items[k];
-        bool lacks = image->current && !image->here && image->holders == 1;
-        uint32_t turn = lacks ? turn_of(c, image) : IMAGE_COPIES_TURNS;
+        kith_time delay_us = delay_of(c, t, image, &budget);
 
-        if (turn >= IMAGE_COPIES_TURNS)
+        if (delay_us == KITH_NEVER)
             continue;
         *end = take_copy(&former, image->reference);
         if (!*end) {
             *end = mem_alloc(sizeof(**end));
             buf_append(&(*end)->reference, image->reference.data, image->reference.len);
-            (*end)->due_us = t->now_us + IMAGE_COPIES_DELAY + turn * IMAGE_COPIES_TURN;
+            (*end)->due_us = t->now_us + delay_us;
             (*end)->pause_us = IMAGE_COPIES_RETRY;
         }
         end = &(*end)->next;
@@ -185,14 +308,19 @@ static kith_time start_copy(struct image_copies *all, struct context *c, struct 
 
 /* ---- the catalog ---- */
 
+static struct named_images make_catalog(struct image_copies *all, const struct context *c,
+                                        const struct turn *t, struct arena *mem)
+{
+    forget_removed(&all->services, t);
+    return image_catalog_make(c, t, (const struct ulid *)all->services.data,
+                              all->services.len / ID_BYTES, mem);
+}
+
 static void send_catalog(struct image_copies *all, struct context *c, struct turn *t)
 {
     struct arena mem = {0};
     struct buf encoded = {0};
-
-    forget_removed(&all->services, t);
-    struct named_images named = image_catalog_make(c, t, (const struct ulid *)all->services.data,
-                                                   all->services.len / ID_BYTES, &mem);
+    struct named_images named = make_catalog(all, c, t, &mem);
 
     image_catalog_encode(&encoded, &named.catalog);
     all->number = order(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
@@ -223,9 +351,14 @@ void image_copies_answered(struct image_copies *all, struct context *c, struct t
     if (all->number && e->number == all->number) {
         all->number = 0;
         take_inventory(c, t, e);
+        if (all->prune_due && !all->stale) { /* the store has the latest catalog */
+            all->prune_due = false;
+            all->prune_number = order(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
+        }
         return;
     }
-    all->stale |= all->services.len > 0; /* a copy or a probe may have fetched an image */
+    all->stale |= all->prune_number && e->number == all->prune_number;
+    all->stale |= is_in_use(all); /* a copy or a probe may have fetched an image */
     for (struct standby_copy *copy = all->copies; copy; copy = copy->next) {
         if (!copy->number || copy->number != e->number)
             continue;
@@ -236,6 +369,33 @@ void image_copies_answered(struct image_copies *all, struct context *c, struct t
             effect_log(t->out, LOG_INFO_, "cannot keep a second copy of an image: " BYTES_FMT,
                        BYTES_ARG(e->why));
     }
+}
+
+/* ---- requests ---- */
+
+void image_copies_list(struct image_copies *all, const struct context *c, struct turn *t,
+                       const struct incoming *in)
+{
+    struct arena mem = {0};
+    struct named_images named = make_catalog(all, c, t, &mem);
+
+    image_list_answer(c, t, in, &named);
+    arena_deinit(&mem);
+}
+
+void image_copies_prune(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct buf value = {0}, out = {0};
+
+    prune_row_encode(&value, &(struct prune_row){.request = turn_ulid(t)});
+    done_encode(&out, &(struct done){.text = bytes_str("the hosts remove their unused images")});
+    if (context_put(c, t, TABLE_ID_CLUSTER, bytes_str(PRUNE_KEY), buf_bytes(&value),
+                    /* major= */ 0))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the request now; try again");
+    else
+        reply_send(t, in, WIRE_DONE, &out);
+    buf_deinit(&value);
+    buf_deinit(&out);
 }
 
 static uint64_t sum_of_processes(const struct locals *locals)
@@ -256,13 +416,15 @@ kith_time image_copies_settle(struct image_copies *all, const struct locals *loc
 {
     if (!all->loaded)
         load(all, c, t);
-    if (!all->services.len && !all->stale)
+    if (!is_in_use(all) && !all->stale)
         return KITH_NEVER;
     uint64_t processes = sum_of_processes(locals);
 
     all->stale |= processes != all->processes; /* a start may have fetched an image */
     all->processes = processes;
-    kith_time due_us = all->sent_us + (all->stale ? IMAGE_COPIES_PAUSE : IMAGE_COPIES_REFRESH);
+    kith_time pause_us =
+        t->now_us < all->hurry_until_us ? IMAGE_COPIES_HURRIED_PAUSE : IMAGE_COPIES_PAUSE;
+    kith_time due_us = all->sent_us + (all->stale ? pause_us : IMAGE_COPIES_REFRESH);
 
     if (!all->number && t->now_us >= due_us)
         send_catalog(all, c, t);

@@ -2,6 +2,8 @@
 
 #include "base/mem.h"
 #include "control/common/reply.h"
+#include "control/secrets/image_logins.h"
+#include "control/secrets/sealing.h"
 #include "control/storage/image_catalog.h"
 
 struct tag_request {
@@ -25,6 +27,29 @@ void image_tags_deinit(struct image_tags *all)
         drop(all, &all->requests);
 }
 
+/* One for each registry, which the same choice gives for all of its images. */
+static void add_logins(struct resolve_order *order, const struct context *c, struct turn *t,
+                       const struct incoming *in)
+{
+    const struct resolve_images *r = &order->request;
+    struct arena *mem = &t->out->mem;
+    struct bytes names[RESOLVE_ORDER_LOGINS_MAX_ITEMS];
+    struct bytes *values = arena_array(mem, RESOLVE_ORDER_LOGINS_MAX_ITEMS, sizeof(*values));
+
+    order->logins = values;
+    for (uint32_t i = 0; i < r->references_n && order->logins_n < RESOLVE_ORDER_LOGINS_MAX_ITEMS;
+         i++) {
+        struct bytes name = image_logins_choose(t, in, r->service.len ? r->service : r->stack,
+                                                r->references[i], mem);
+        uint32_t k = 0;
+
+        while (k < order->logins_n && !bytes_equal(names[k], name))
+            k++;
+        if (name.len && k == order->logins_n && !sealing_open(&values[k], c, t->state, name, mem))
+            names[order->logins_n++] = name;
+    }
+}
+
 static void begin(struct image_tags *all, struct context *c, struct turn *t,
                   const struct incoming *in, const struct resolve_images *request)
 {
@@ -37,6 +62,7 @@ static void begin(struct image_tags *all, struct context *c, struct turn *t,
     all->requests = r;
     all->count++;
     order.hosts_n = image_catalog_others(c, hosts, RESOLVE_ORDER_HOSTS_MAX_ITEMS);
+    add_logins(&order, c, t, in);
     resolve_order_encode(&encoded, &order);
     effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
                                          .images = {.number = r->number,

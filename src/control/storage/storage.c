@@ -10,6 +10,7 @@ void storage_deinit(struct storage *s)
 {
     blobs_deinit(&s->blobs);
     image_copies_deinit(&s->images);
+    image_pushes_deinit(&s->pushes);
     image_tags_deinit(&s->tags);
     tasks_deinit(&s->tasks);
     volume_requests_deinit(&s->requests);
@@ -47,7 +48,7 @@ void storage_load(struct context *c, struct turn *t)
 
 void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row)
 {
-    image_copies_row(&s->images, c, row);
+    image_copies_row(&s->images, c, t, row);
     if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
         storage_load(c, t);
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
@@ -60,13 +61,18 @@ void storage_row(struct storage *s, struct context *c, struct turn *t, const str
 
 bool storage_handles(uint32_t kind)
 {
-    return kind == WIRE_CHANGE_VOLUME || kind == WIRE_GET_VOLUMES || kind == WIRE_PUT_BLOB ||
-           kind == WIRE_GET_BLOB || kind == WIRE_PROPOSE_VOLUMES || kind == WIRE_RESOLVE_IMAGES;
+    return image_pushes_handles(kind) || kind == WIRE_CHANGE_VOLUME || kind == WIRE_GET_VOLUMES ||
+           kind == WIRE_PUT_BLOB || kind == WIRE_GET_BLOB || kind == WIRE_PROPOSE_VOLUMES ||
+           kind == WIRE_GET_IMAGES || kind == WIRE_PRUNE_IMAGES || kind == WIRE_RESOLVE_IMAGES;
 }
 
 void storage_receive(struct storage *s, struct key_store *store, struct context *c, struct turn *t,
                      const struct incoming *in)
 {
+    if (image_pushes_handles(in->envelope->kind)) {
+        image_pushes_receive(&s->pushes, c, t, in);
+        return;
+    }
     switch (in->envelope->kind) {
     case WIRE_CHANGE_VOLUME:
         volume_requests_take(&s->requests, c, t, in);
@@ -81,6 +87,12 @@ void storage_receive(struct storage *s, struct key_store *store, struct context 
     case WIRE_GET_BLOB:
         blobs_get(c, t, in);
         break;
+    case WIRE_GET_IMAGES:
+        image_copies_list(&s->images, c, t, in);
+        break;
+    case WIRE_PRUNE_IMAGES:
+        image_copies_prune(c, t, in);
+        break;
     case WIRE_RESOLVE_IMAGES:
         image_tags_resolve(&s->tags, c, t, in);
         break;
@@ -92,6 +104,8 @@ void storage_receive(struct storage *s, struct key_store *store, struct context 
 void storage_answered(struct storage *s, struct context *c, struct turn *t,
                       const struct event_data_moved *e)
 {
+    if (image_pushes_answered(&s->pushes, c, t, e))
+        return;
     image_copies_answered(&s->images, c, t, e);
     if (!tasks_answered(&s->tasks, t, e) && !image_tags_answered(&s->tags, t, e))
         (void)blobs_answered(&s->blobs, c, t, e);

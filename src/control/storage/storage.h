@@ -3,12 +3,14 @@
 /* Named volumes, blobs and images together, as control.c calls them. catalog/volumes.h says what a volume is. */
 #include "control/storage/blobs.h"
 #include "control/storage/image_copies.h"
+#include "control/storage/image_pushes.h"
 #include "control/storage/image_tags.h"
 #include "control/storage/volume_requests.h"
 
 struct storage { /* a zeroed one is valid */
     struct blobs blobs;
     struct image_copies images;
+    struct image_pushes pushes;
     struct image_tags tags;
     struct tasks tasks;
     struct volume_requests requests;

@@ -15,7 +15,9 @@ static inline struct waiter waiter_of(const struct incoming *in)
 void waiter_fail(const struct waiter *w, struct turn *t, enum fail_code code, struct bytes why);
 void waiter_answer(const struct waiter *w, struct turn *t, enum wire_kind kind,
                    struct bytes payload);
-/* The answer waits until what was written so far is on disk. */
+/* These answers wait until what was written so far is on disk. */
+void waiter_answer_stored(const struct waiter *w, struct turn *t, enum wire_kind kind,
+                          struct bytes payload);
 void waiter_done(const struct waiter *w, struct turn *t, struct bytes text);
 
 #endif

@@ -4,9 +4,11 @@
 #include "daemon/transfer/program.h"
 #include "os/clock.h"
 #include "os/http_get.h"
+#include "os/log.h"
 #include "view/view_alerts.h"
 #include "wire/text.h"
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -155,6 +157,20 @@ static void on_mended(void *arg, int status, const char *why)
     m->number = 0;
 }
 
+/* The result of a step is replicated and shown to viewers, so a hook's output goes to this host's log instead. */
+static void on_hook_ended(void *arg, int status, const char *why)
+{
+    struct message *m = arg;
+    char text[96];
+    (void)why;
+    if (m->program.said[0] != '\0')
+        log_line(LOG_INFO_, "the hook printed: %s", m->program.said);
+    snprintf(text, sizeof text, "the hook %s %d; its output is in the log of kithd",
+             status < 0 ? "was killed by signal" : "exited with status", abs(status));
+    m->program.said[0] = '\0';
+    on_mended(m, status, text);
+}
+
 static void mend(struct message *m, const struct effect_mend *e)
 {
     struct arena mem = {0};
@@ -164,7 +180,7 @@ static void mend(struct message *m, const struct effect_mend *e)
     if (!mender_plan(m->sender->mender, e, &plan, &why, &mem)) {
         end(m, why);
     } else {
-        plan.ended = on_mended;
+        plan.ended = e->hook ? on_hook_ended : on_mended;
         plan.arg = m;
         if (program_start(&m->program, &m->sender->set, &plan, &text) != 0)
             end(m, buf_cstr(&text));

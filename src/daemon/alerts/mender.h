@@ -6,7 +6,7 @@
  *     clean   kith-run clean DATA, see runner/clean.h
  *     hook    HOOK FLOW SUBJECT, where the daemon was given a program for that; exit status 0 says that it worked
  *
- * What it prints first on its standard error is told to people.
+ * The first line that `clean` prints on its standard error is the step's result. A hook's output is only logged.
  */
 #include "base/arena.h"
 #include "daemon/transfer/program.h"

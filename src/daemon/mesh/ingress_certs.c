@@ -8,7 +8,8 @@
 void entry_papers_init(struct entry_papers *p, const struct haproxy_entry *entry,
                        int (*check)(const char *path, struct buf *why))
 {
-    *p = (struct entry_papers){.check = check};
+    *p = (struct entry_papers){.check = check,
+                               .path = entry->addresses_n ? NULL : entry->certificates};
     for (uint32_t i = 0; i < entry->addresses_n; i++)
         if (haproxy_entry_is_https(entry->addresses[i]))
             p->path = entry->certificates;

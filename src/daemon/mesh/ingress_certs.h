@@ -4,7 +4,7 @@
  * Whether the certificates for the outside (--ingress-cert) can be used. HAProxy refuses its whole file for one that
  * cannot, so the entries by https are left out of it then, and all else of the mesh goes on.
  */
-#include "mesh/haproxy_access.h"
+#include "mesh/haproxy_ingress.h"
 
 struct entry_papers {
     const char *path; /* NULL: nobody comes in by https */

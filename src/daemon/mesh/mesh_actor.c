@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "daemon/actor_message.h"
 #include "daemon/mesh/ingress_certs.h"
+#include "daemon/mesh/ingress_ports.h"
 #include "daemon/mesh/proxy.h"
 #include "mesh/haproxy_config.h"
 #include "mesh/haproxy_steps.h"
@@ -53,8 +54,10 @@ struct mesh_actor {
     kith_time window_us;
     uint32_t refusals; /* since then */
     struct entry_papers papers;
-    bool https;      /* the file that HAProxy has lets others in by it */
-    struct buf told; /* the last report */
+    struct ingress_ports ports;
+    struct buf binds; /* of the ingress, in the configuration that was loaded last */
+    bool https;       /* the file that HAProxy has lets others in by it */
+    struct buf told;  /* the last report */
 };
 
 static uint32_t now_ms(kith_time now_us)
@@ -109,6 +112,9 @@ static void step(struct mesh_actor *a)
 {
     struct buf commands = {0};
     haproxy_steps(&commands, &a->mesh);
+    /* A worker that is starting would lack a certificate that its predecessor serves already. */
+    if (a->state == PROXY_UP)
+        haproxy_https_steps(&commands, &a->mesh.https);
     (void)haproxy_tls_steps(&commands, &a->mesh, clock_wall_us() / KITH_SEC);
     say(a, buf_bytes(&commands));
     keys_wipe(commands.data, commands.len);
@@ -156,29 +162,64 @@ static void look_at_entry(struct mesh_actor *a)
     tls->taken = taken;
 }
 
+struct rendering { /* HAProxy's configuration and the files that it names */
+    struct buf config;
+    const struct haproxy_file *files;
+    uint32_t files_n;
+    struct arena mem;
+};
+
+static void render(struct mesh_actor *a, struct rendering *r)
+{
+    struct haproxy_setup setup = {
+        .socket = proxy_next_socket(a->proxy),
+        .user = geteuid() == 0 ? a->config->user : NULL,
+        .log = proxy_log(a->proxy),
+        .entry = {.addresses = a->ports.open,
+                  .addresses_n = a->ports.open_n,
+                  .certificates = a->https ? a->config->entry.certificates : NULL,
+                  .managed = haproxy_https_any(&a->mesh.https),
+                  .v6only = a->ports.v6only}};
+    haproxy_config(&r->config, &a->mesh, &setup);
+    r->files_n = haproxy_tls_files(&r->files, &a->mesh, clock_wall_us() / KITH_SEC, &r->mem);
+}
+
+static void rendering_deinit(struct rendering *r)
+{
+    buf_deinit(&r->config);
+    arena_deinit(&r->mem);
+}
+
+static void keep_binds(struct buf *ret, const struct buf *config)
+{
+    struct bytes binds = haproxy_ingress_binds(buf_bytes(config));
+    buf_reset(ret);
+    buf_append(ret, binds.data, binds.len);
+}
+
+static bool try_ports(struct mesh_actor *a)
+{
+    bool https = a->config->entry.certificates != NULL || haproxy_https_any(&a->mesh.https);
+    return ingress_ports_try(&a->ports, proxy_runs(a->proxy), https);
+}
+
 static void load(struct mesh_actor *a, kith_time now_us)
 {
-    const struct haproxy_file *files = NULL;
-    struct arena mem = {0};
-    struct buf config = {0};
+    struct rendering r = {0};
     if (a->state == PROXY_UP)
         step(a); /* for as long as the present worker goes on */
     look_at_entry(a);
-    struct haproxy_setup setup = {.socket = proxy_next_socket(a->proxy),
-                                  .user = geteuid() == 0 ? a->config->user : NULL,
-                                  .log = proxy_log(a->proxy),
-                                  .entry = a->config->entry};
     a->https = a->papers.path != NULL && entry_papers_good(&a->papers);
-    if (!a->https)
-        setup.entry.certificates = NULL;
-    haproxy_config(&config, &a->mesh, &setup);
+    (void)try_ports(a);
+    render(a, &r);
+    keep_binds(&a->binds, &r.config);
     buf_reset(&a->replay);
     a->loaded_us = now_us;
     reloads_note(&a->reloads, now_us);
-    uint32_t files_n = haproxy_tls_files(&files, &a->mesh, clock_wall_us() / KITH_SEC, &mem);
-    proxy_load(a->proxy, buf_bytes(&config), files, files_n, now_us);
-    buf_deinit(&config);
-    arena_deinit(&mem);
+    a->state = proxy_load(a->proxy, buf_bytes(&r.config), r.files, r.files_n, now_us);
+    if (a->state != PROXY_LOADING) /* as on a full disk: it is tried again */
+        a->mesh.renewed = true;
+    rendering_deinit(&r);
 }
 
 static bool may_load(const struct mesh_actor *a, kith_time now_us)
@@ -188,7 +229,8 @@ static bool may_load(const struct mesh_actor *a, kith_time now_us)
 
 static bool is_needed(const struct mesh_actor *a)
 {
-    return a->used && (!TREE_EMPTY(&a->mesh.services) || a->mesh.relay.on);
+    return a->used &&
+           (!TREE_EMPTY(&a->mesh.services) || !TREE_EMPTY(&a->mesh.excluded) || a->mesh.relay.on);
 }
 
 /* A daemon that lost its rows, or the last of them, has to hear of them from others first. */
@@ -215,15 +257,39 @@ static void settle(struct mesh_actor *a, kith_time now_us)
         step(a);
 }
 
-/* Nothing else waits for certificates that HAProxy does not want. */
+static enum exclusion_verdict check_config(void *arg, struct buf *message)
+{
+    struct mesh_actor *a = arg;
+    struct rendering r = {0};
+    render(a, &r);
+    enum exclusion_verdict verdict =
+        proxy_check(a->proxy, buf_bytes(&r.config), r.files, r.files_n, message);
+    rendering_deinit(&r);
+    return verdict;
+}
+
+static bool exclude_services(struct mesh_actor *a)
+{
+    struct mesh_service *s;
+    if (exclusion_search(&a->mesh, check_config, a) == 0)
+        return false;
+    TREE_FOREACH (s, mesh_services, &a->mesh.excluded)
+        log_line(LOG_ERROR_, "mesh: " BYTES_FMT " is left out: " BYTES_FMT, BYTES_ARG(s->name),
+                 BYTES_ARG(s->refusal));
+    return true;
+}
+
+/* Nothing else waits for certificates or services that HAProxy refuses. */
 static void look_for_blame(struct mesh_actor *a)
 {
     const char *problem = proxy_problem(a->proxy);
-    if (problem == NULL || !entry_papers_good(&a->papers) ||
-        !entry_papers_blame(&a->papers, problem))
+    if (problem == NULL)
         return;
-    a->mesh.renewed = true;
-    proxy_hurry(a->proxy);
+    if (haproxy_https_blame(&a->mesh.https, problem) ||
+        (entry_papers_good(&a->papers) && entry_papers_blame(&a->papers, problem)) ||
+        exclude_services(a))
+        proxy_hurry(a->proxy);
+    a->mesh.renewed = true; /* without a culprit it is tried again in a while */
 }
 
 static void follow_proxy(struct mesh_actor *a, kith_time now_us)
@@ -239,8 +305,10 @@ static void follow_proxy(struct mesh_actor *a, kith_time now_us)
     struct mesh_service *s;
     TREE_FOREACH (s, mesh_services, &a->mesh.services)
         s->answers = s->answers || (s->configured && proxy_problem(a->proxy) == NULL);
-    if (proxy_problem(a->proxy) != NULL)
-        a->mesh.renewed = true; /* the file was refused: it is tried again, in a while */
+    if (proxy_problem(a->proxy) == NULL) {
+        buf_reset(&a->ports.held);
+        buf_append(&a->ports.held, a->binds.data, a->binds.len);
+    }
     struct buf replay = a->replay;
     a->replay = (struct buf){0};
     say(a, buf_bytes(&replay));
@@ -320,12 +388,24 @@ static void take_lookup(struct mesh_actor *a, const struct effect_lookup *e)
     a->active = true;
 }
 
+static void take_ingress(struct mesh_actor *a, const struct effect_ingress *e)
+{
+    if (haproxy_ingress_take(&a->mesh.ingress, e, clock_wall_us() / KITH_SEC))
+        a->mesh.renewed = true;
+    if (ingress_ports_want(&a->ports, &a->config->entry, e))
+        a->mesh.renewed = true;
+}
+
 static void take_effect(struct mesh_actor *a, const struct effect *e)
 {
     if (e->kind == EFFECT_MESH_TRUST)
         mesh_trust(&a->mesh, &e->mesh_trust);
     else if (e->kind == EFFECT_MESH_RELAY)
         a->mesh.renewed = mesh_relay_take(&a->mesh.relay, &e->mesh_relay) || a->mesh.renewed;
+    else if (e->kind == EFFECT_CERTIFICATES)
+        a->mesh.renewed = haproxy_https_take(&a->mesh.https, &e->certificates) || a->mesh.renewed;
+    else if (e->kind == EFFECT_INGRESS)
+        take_ingress(a, &e->ingress);
     else
         take_lookup(a, &e->lookup);
 }
@@ -338,7 +418,10 @@ static void report(struct mesh_actor *a, kith_time now_us)
     struct mesh_trouble trouble = {.problem = proxy_problem(a->proxy),
                                    .goes_on = a->state != PROXY_OFF,
                                    .certificates = buf_bytes(&a->papers.wrong),
-                                   .https = a->https && a->state != PROXY_OFF};
+                                   .https = a->https && a->state != PROXY_OFF,
+                                   .ingress = a->ports.problem.len > 0
+                                                  ? buf_bytes(&a->ports.problem)
+                                                  : haproxy_https_refusal(&a->mesh.https)};
     mesh_status_write(&status, &a->mesh, &trouble, now_ms(now_us));
     if (!bytes_equal(buf_bytes(&status), buf_bytes(&a->told))) {
         struct report *r = report_new(EVENT_MESH);
@@ -371,13 +454,18 @@ static void every_second(struct mesh_actor *a, kith_time now_us)
             log_line(LOG_WARN_, "mesh: %u more were refused", a->refusals - REFUSALS_MAX);
         a->refusals = 0;
         a->window_us = now_us;
-        a->mesh.renewed = a->mesh.renewed || proxy_is_outdated(a->proxy) ||
+        bool outdated = proxy_is_outdated(a->proxy);
+        if (outdated)
+            exclusion_clear(&a->mesh);
+        a->mesh.renewed = a->mesh.renewed || outdated ||
                           mesh_relay_is_due(&a->mesh.relay, clock_wall_us() / KITH_SEC);
     }
     if (a->state == PROXY_UP)
         delete_servers(a);
     if (a->mesh.tls.taken)
         look_at_entry(a);
+    if (a->ports.problem.len > 0 && a->state != PROXY_LOADING && try_ports(a))
+        a->mesh.renewed = true;
     look_at_papers(a);
     report(a, now_us);
 }
@@ -417,6 +505,7 @@ static void read_former(struct mesh_actor *a)
     char file[RUNDIR_PATH_MAX];
     if (rundir_path(file, a->config->data, "mesh", HAPROXY_FILE))
         (void)file_read(&a->former, file, FORMER_MAX);
+    keep_binds(&a->ports.held, &a->former);
     a->held_us = clock_now_us() + HOLD_US;
 }
 
@@ -447,6 +536,8 @@ static void actor(zsock_t *pipe, void *arg)
     buf_deinit(&a->former);
     buf_deinit(&a->told);
     entry_papers_deinit(&a->papers);
+    ingress_ports_deinit(&a->ports);
+    buf_deinit(&a->binds);
     mail_end(pipe);
     mem_free(a);
 }

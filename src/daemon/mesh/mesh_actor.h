@@ -10,10 +10,10 @@
  *   requests ended                                         their lines are taken every MESH_ACTOR_READ_US, and move
  *                                                          weights every STEERING_EVERY_MS
  *
- * Takes jobs (actor_message.h): EFFECT_LOOKUP, EFFECT_MESH_TRUST, EFFECT_MESH_RELAY. Sends reports: EVENT_MESH, once a
- * second while something changes.
+ * Takes jobs (actor_message.h): EFFECT_LOOKUP, EFFECT_MESH_TRUST, EFFECT_MESH_RELAY, EFFECT_INGRESS,
+ * EFFECT_CERTIFICATES. Sends reports: EVENT_MESH, once a second while something changes.
  */
-#include "mesh/haproxy_access.h"
+#include "mesh/haproxy_ingress.h"
 
 #include <czmq.h>
 #include <stdbool.h>

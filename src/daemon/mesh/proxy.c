@@ -4,6 +4,7 @@
 #include "daemon/actor_message.h"
 #include "daemon/mesh/proxy_socket.h"
 #include "daemon/mesh/request_socket.h"
+#include "daemon/network/network_tool.h"
 #include "daemon/supervise/procs.h"
 #include "mesh/haproxy_config.h"
 #include "os/clock.h"
@@ -23,6 +24,7 @@
 #include <unistd.h>
 
 #define MASTER     "master.sock"
+#define CHECK_FILE "check.cfg"
 #define SERVICE    "haproxy"
 #define SLOT       "0"
 #define GRACE_MS   10000u
@@ -314,8 +316,8 @@ static void reload(struct proxy *p)
     buf_deinit(&said);
 }
 
-void proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
-                uint32_t files_n, kith_time now_us)
+enum proxy_state proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
+                            uint32_t files_n, kith_time now_us)
 {
     char file[RUNDIR_PATH_MAX];
     int r = rundir_path(file, p->folder, HAPROXY_FILE, NULL) ? file_write(file, config, 0600)
@@ -327,7 +329,7 @@ void proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file 
         snprintf(why, sizeof why, "cannot write %s: %s", file, strerror(-r));
         set_problem(p, why);
         p->again_us = now_us + PROXY_AGAIN_US;
-        return;
+        return p->state;
     }
     p->next = proxy_next_socket(p);
     if (!ulid_is_zero(&p->instance))
@@ -343,6 +345,7 @@ void proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file 
     p->look_us = now_us + PROXY_LOOK_US;
     p->master_us = now_us + PROXY_MASTER_US;
     p->ends = false;
+    return p->state;
 }
 
 void proxy_end(struct proxy *p)
@@ -352,6 +355,38 @@ void proxy_end(struct proxy *p)
     p->ends = true;
     p->state = PROXY_OFF;
     send_signal(p, SIGTERM);
+}
+
+/* The text of the first alert in HAProxy's output; empty: there is none. */
+static struct bytes first_alert(const char *output)
+{
+    const char *alert = strstr(output, "[ALERT]");
+    const char *text = alert != NULL ? strstr(alert, " : ") : NULL;
+    return text != NULL ? bytes_of(text + 3, strcspn(text + 3, "\n")) : (struct bytes){0};
+}
+
+enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
+                                   const struct haproxy_file *files, uint32_t files_n,
+                                   struct buf *message)
+{
+    char program[RUNDIR_PATH_MAX], file[RUNDIR_PATH_MAX];
+    struct buf output = {0};
+    if (!find_program(program) || !rundir_path(file, p->folder, CHECK_FILE, NULL) ||
+        rundir_write(p->folder, CHECK_FILE, config, /* sync= */ false) != 0 ||
+        proxy_files_write(p->folder, files, files_n) != 0)
+        return EXCLUSION_UNKNOWN;
+    int status = network_tool_run((const char *const[]){program, "-c", "-f", file, NULL},
+                                  (struct bytes){0}, &output);
+    unlink(file);
+    struct bytes alert = first_alert(buf_cstr(&output));
+    if (alert.len == 0)
+        alert = network_tool_line(&output);
+    buf_append(message, alert.data, alert.len);
+    buf_deinit(&output);
+    if (status == 1)
+        return EXCLUSION_REFUSED;
+    /* 2: it is valid, but has no listener. */
+    return status == 0 || status == 2 ? EXCLUSION_ACCEPTED : EXCLUSION_UNKNOWN;
 }
 
 /* The first line in which it says what is wrong with the file, or with the host. */
@@ -367,10 +402,9 @@ static void read_problem(struct proxy *p)
         const char *last = buf_cstr(&text), *later;
         while ((later = strstr(last + 1, "Reloading HAProxy")) != NULL)
             last = later;
-        const char *alert = strstr(last, "[ALERT]");
-        const char *says = alert != NULL ? strstr(alert, " : ") : NULL;
-        if (says != NULL)
-            snprintf(why, sizeof why, "HAProxy says: %.*s", (int)strcspn(says + 3, "\n"), says + 3);
+        struct bytes alert = first_alert(last);
+        if (alert.len > 0)
+            snprintf(why, sizeof why, "HAProxy says: " BYTES_FMT, BYTES_ARG(alert));
     }
     set_problem(p, why);
     buf_deinit(&text);
@@ -402,6 +436,8 @@ static void take_report(struct proxy *p, const struct event *e, kith_time now_us
     give(p, &clean);
     if (p->ends && rundir_path(file, p->folder, HAPROXY_FILE, NULL))
         unlink(file); /* nobody looks for it at the next start */
+    if (p->ends)      /* removes the private keys */
+        (void)proxy_files_write(p->folder, /* files= */ NULL, 0);
     p->ends = false;
     p->instance = (struct ulid){0};
     p->state = PROXY_OFF;

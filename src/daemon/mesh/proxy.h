@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "daemon/mesh/proxy_files.h"
 #include "daemon/pollset.h"
+#include "mesh/exclusion.h"
 
 #define PROXY_ANSWER_MS 1000
 #define PROXY_LOAD_US   (20 * KITH_SEC) /* a worker that is not up by then will not be */
@@ -44,10 +45,17 @@ void proxy_free(struct proxy *p);                      /* leaves it running */
 
 bool proxy_runs(const struct proxy *p);
 
-/* Starts it with this file and those that it names, or has it read them. Nothing before proxy_deadline(), see there. */
-void proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
-                uint32_t files_n, kith_time now_us);
+/* Starts it with this file and those that it names, or has it read them. Nothing before proxy_deadline(), see there.
+ * Returns the state as proxy_turn() does. The next turn may already find the load complete. */
+enum proxy_state proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
+                            uint32_t files_n, kith_time now_us);
 void proxy_end(struct proxy *p); /* with the connections that it has */
+
+/* Runs `haproxy -c` on a configuration and waits for it. It replaces the files that the configuration names, so a
+ * proxy_load() has to follow before HAProxy reads them again. */
+enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
+                                   const struct haproxy_file *files, uint32_t files_n,
+                                   struct buf *message);
 
 /* After each wait of the set. */
 enum proxy_state proxy_turn(struct proxy *p, kith_time now_us);

@@ -8,17 +8,13 @@
 #include "network/network_range.h"
 #include "runtime/netlink.h"
 
-#include <fcntl.h>
 #include <linux/inet_diag.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/sock_diag.h>
-#include <sched.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define CONNTRACK(message) (NFNL_SUBSYS_CTNETLINK << 8 | (message))
 
@@ -187,28 +183,6 @@ static void destroy_socket(struct netlink *diag, const struct flow *f)
     (void)netlink_call(diag, /* visit= */ NULL, /* arg= */ NULL);
 }
 
-/* pid 0: in the host's namespace. */
-static bool open_diag(struct netlink *diag, uint32_t pid)
-{
-    char path[sizeof "/proc/4294967295/ns/net"];
-
-    if (!pid)
-        return netlink_open(diag, NETLINK_SOCK_DIAG, /* groups= */ 0) == 0;
-    snprintf(path, sizeof path, "/proc/%u/ns/net", pid);
-    int host = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-    int there = open(path, O_RDONLY | O_CLOEXEC);
-    bool entered = host >= 0 && there >= 0 && setns(there, CLONE_NEWNET) == 0;
-    bool opened = entered && netlink_open(diag, NETLINK_SOCK_DIAG, /* groups= */ 0) == 0;
-
-    if (entered && setns(host, CLONE_NEWNET) != 0)
-        abort(); /* this thread would configure a container instead of the host */
-    if (host >= 0)
-        close(host);
-    if (there >= 0)
-        close(there);
-    return opened;
-}
-
 static void abort_client(const struct network_plan *plan, const struct flow *f)
 {
     const struct plan_container *client = network_names_container(plan, f->client);
@@ -217,7 +191,7 @@ static void abort_client(const struct network_plan *plan, const struct flow *f)
     if (client != NULL ? !client->pid
                        : f->client != block_gateway(plan->block) && !ipv4_is_loopback(f->client))
         return;
-    if (!open_diag(&diag, client != NULL ? client->pid : 0))
+    if (netlink_open_at(&diag, NETLINK_SOCK_DIAG, client != NULL ? client->pid : 0) != 0)
         return;
     destroy_socket(&diag, f);
     netlink_close(&diag);

@@ -16,11 +16,13 @@
 #define ARGS_MAX   16
 #define OUTPUT_MAX (1u << 20)
 
-static char *find(const char *name, struct arena *mem)
+char *network_tool_find(const char *name, struct arena *mem)
 {
     const char *path = getenv("PATH");
     char *rest = arena_str(mem, bytes_str(path != NULL ? path : SBIN));
 
+    if (*name == '/')
+        return arena_str(mem, bytes_str(name));
     for (char *dir; (dir = strsep(&rest, ":")) != NULL;) {
         char *program = arena_printf(mem, "%s/%s", dir, name);
 
@@ -76,7 +78,7 @@ static int run(char *const argv[], struct bytes input, struct buf *output)
 int network_tool_run(const char *const argv[], struct bytes input, struct buf *output)
 {
     struct arena mem = {0};
-    char *words[ARGS_MAX + 1] = {find(argv[0], &mem)};
+    char *words[ARGS_MAX + 1] = {network_tool_find(argv[0], &mem)};
 
     for (size_t i = 1; i < ARGS_MAX && argv[i] != NULL; i++)
         words[i] = arena_str(&mem, bytes_str(argv[i]));

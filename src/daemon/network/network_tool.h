@@ -1,14 +1,18 @@
 #ifndef KITH_DAEMON_NETWORK_TOOL_H
 #define KITH_DAEMON_NETWORK_TOOL_H
-/* Runs nft, iptables or wireguard-go, and waits for it. */
+/* Runs nft, iptables, wireguard-go or `haproxy -c`, and waits for it. */
+#include "base/arena.h"
 #include "base/buf.h"
 
 #define NETWORK_TOOL_MISSING    (-1)
 #define NETWORK_TOOL_TIMEOUT_MS 60000 /* then it is killed */
 
-/* argv[0] is looked for in PATH, or in the sbin directories if there is no PATH. Appends its standard output and error
- * to *output. Returns its exit status, or NETWORK_TOOL_MISSING. */
+/* A relative argv[0] is looked for in PATH, or in the sbin directories if there is no PATH. Appends its standard output
+ * and error to *output. Returns its exit status, or NETWORK_TOOL_MISSING. */
 int network_tool_run(const char *const argv[], struct bytes input, struct buf *output);
+
+/* Where that looks for a program. In mem; NULL: it is not installed. */
+char *network_tool_find(const char *name, struct arena *mem);
 
 /* The first line of a tool's output. */
 struct bytes network_tool_line(const struct buf *output);

@@ -1,6 +1,7 @@
 #include "daemon/probe/checkplan.h"
 
 #include "base/mem.h"
+#include "base/url.h"
 #include "control/endpoints/checktarget.h"
 #include "wire/text.h"
 
@@ -132,10 +133,21 @@ static void ask_grpc(const struct checkplan *p, struct http_question *q, struct 
     q->http2 = true;
 }
 
+/* The peer has checked an address in the target (checkrun.h), but cannot know what a name resolves to. */
+static bool may_be_link_local(const struct checkplan *p)
+{
+    struct checktarget target;
+    const char *why;
+
+    return p->what->elsewhere || (checktarget_read(&target, plan_of(p), &why) == 0 &&
+                                  checktarget_is_link_local(target.host));
+}
+
 void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why)
 {
     const struct check_plan *plan = plan_of(p);
-    struct http_question q = {.unverified = plan->unverified};
+    struct http_question q = {.unverified = plan->unverified,
+                              .no_link_local = !may_be_link_local(p)};
     struct arena mem = {0};
 
     if (plan->kind == RUN_KIND_HTTP) {
@@ -204,9 +216,12 @@ static enum checkplan_found judge_http(struct checkplan *p, const struct http_re
 
     if (r->redirect)
         return redirect(p, r, text);
+    struct arena mem = {0};
+    struct bytes url = url_redact(plan->target, &mem);
+
     buf_printf(text, "HTTP " BYTES_FMT " " BYTES_FMT ": ",
-               BYTES_ARG(plan->method.len ? plan->method : bytes_str("GET")),
-               BYTES_ARG(plan->target));
+               BYTES_ARG(plan->method.len ? plan->method : bytes_str("GET")), BYTES_ARG(url));
+    arena_deinit(&mem);
     if (r->status == 0) {
         buf_str(text, r->why);
         return CHECKPLAN_BAD;

@@ -4,14 +4,14 @@
 #include "daemon/pollset.h"
 #include "daemon/probe/check_output.h"
 #include "daemon/probe/checkplan.h"
+#include "daemon/probe/open_requests.h"
 #include "daemon/supervise/spawn.h"
 #include "os/clock.h"
 #include "os/tcp.h"
 #include "runtime/exec_plan.h"
 #include "runtime/procenv.h"
-#include "runtime/rundir.h"
+#include "runtime/root_env.h"
 #include "wire/text.h"
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -24,7 +24,6 @@
 
 #define TEXT_MAX    512
 #define EVENTS_MAX  32
-#define SCRIPT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 #define END_LOOK_MS 2 /* at the end, for programs that are being ended */
 
 enum tag { TAG_HTTP = 1, TAG_TCP, TAG_EXEC, TAG_PRINTED };
@@ -162,9 +161,11 @@ static void start_script(struct checks *s, struct check *c, struct arena *mem)
     const struct check_plan *plan = c->what->plan;
     const char *path = getenv("PATH");
     char **argv = arena_array(mem, plan->argv_n + 5, sizeof *argv);
-    char *env[3] = {arena_printf(mem, "PATH=%s", path != NULL ? path : SCRIPT_PATH),
-                    arena_printf(mem, RUNDIR_CHECK "=" RUNDIR_CHECK_FORMAT,
-                                 (int64_t)c->what->timeout_ms, s->open_files)};
+    struct pair variable = {bytes_str("PATH"), bytes_str(path != NULL ? path : ROOT_ENV_PATH)};
+    struct exec_plan limits = {.instance = c->what->instance,
+                               .timeout_ms = c->what->timeout_ms,
+                               .open_files = s->open_files};
+    char **env = exec_plan_env(&limits, &variable, 1, /* runner= */ 0, mem);
     struct procenv_folders folders = {.data = "/"};
     argv[0] = s->kith_run;
     argv[1] = arena_str(mem, bytes_str("check"));
@@ -203,6 +204,15 @@ static void start_exec(struct checks *s, struct check *c, struct arena *mem)
         run_program(s, c, argv, env);
     else
         finish(s, c, false, "the instance does not run");
+}
+
+static void count_requests(struct checks *s, struct check *c)
+{
+    uint32_t n = open_requests_count(&c->what->requests);
+    if (c->what->requests.listeners)
+        finish(s, c, n > 0, "%u listening socket%s", n, n == 1 ? "" : "s");
+    else
+        finish(s, c, n == 0, "%u open connection%s", n, n == 1 ? "" : "s");
 }
 
 static void end_tcp(struct checks *s, struct check *c)
@@ -244,6 +254,8 @@ static void start(struct checks *s, struct job *j)
     s->running_n++;
     if (c->what->plan != NULL)
         start_plan(s, c, &mem);
+    else if (c->what->requests.ports_n > 0 || c->what->requests.listeners)
+        count_requests(s, c);
     else if (c->what->kind == CHECK_KIND_HTTP)
         start_http(s, c, &mem);
     else if (c->what->kind == CHECK_KIND_TCP)

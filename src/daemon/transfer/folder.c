@@ -1,5 +1,6 @@
 #include "daemon/transfer/folder.h"
 
+#include "base/own_user.h"
 #include "runtime/procenv.h"
 
 #include <errno.h>
@@ -18,6 +19,9 @@ static int find_user(struct folder *f, const char *user, struct buf *why)
     f->uid = geteuid();
     f->gid = getegid();
     if (f->uid != 0 || user[0] == '\0')
+        return 0;
+    f->uid = f->gid = own_user_parse(bytes_str(user));
+    if (f->uid != 0)
         return 0;
     const struct passwd *p = getpwnam(user);
 

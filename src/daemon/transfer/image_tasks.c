@@ -1,6 +1,7 @@
 #include "daemon/transfer/image_tasks.h"
 
 #include "base/mem.h"
+#include "daemon/transfer/layer_uploads.h"
 #include "daemon/transfer/program.h"
 #include "os/file.h"
 #include "runtime/images.h"
@@ -9,6 +10,7 @@
 #include "wire/gen/image.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -25,21 +27,21 @@ struct image_task {
 
 /* ---- the catalog ---- */
 
-static void list_present(struct buf *out, const char *store, const struct image_catalog *catalog,
-                         struct arena *mem)
+static void list_present(struct buf *out, const char *store, struct arena *mem)
 {
-    struct image_row *rows = arena_array(mem, catalog->images_n + 1, sizeof(*rows));
+    uint32_t n;
+    const struct bytes *references = images_references(store, &n, mem);
+    struct image_row *rows = arena_array(mem, n, sizeof(*rows));
     struct image_inventory inventory = {.images = rows};
     struct image image;
 
-    for (uint32_t i = 0; i < catalog->images_n; i++) {
-        struct bytes reference = catalog->images[i].reference;
-
-        if (!images_find(&image, store, reference, mem))
+    for (uint32_t i = 0; i < n && inventory.images_n < IMAGE_INVENTORY_IMAGES_MAX_ITEMS; i++) {
+        if (references[i].len > IMAGE_ROW_REFERENCE_MAX ||
+            !images_find(&image, store, references[i], mem))
             continue;
+        rows[inventory.images_n++] = (struct image_row){
+            references[i], image.config.volumes, image.config.volumes_n, images_bytes(&image)};
         close(image.lock_fd);
-        rows[inventory.images_n++] =
-            (struct image_row){reference, image.config.volumes, image.config.volumes_n};
     }
     image_inventory_encode(out, &inventory);
 }
@@ -49,14 +51,11 @@ static void store_catalog(const char *store, struct bytes encoded, struct buf *r
                           struct buf *why)
 {
     struct arena mem = {0};
-    struct image_catalog catalog;
-    struct wire_error err;
 
     if (!bytes_equal(rundir_read(store, IMAGES_CATALOG, &mem), encoded) &&
         rundir_write(store, IMAGES_CATALOG, encoded, /* sync= */ false) != 0 && !why->len)
         buf_printf(why, "cannot write %s/" IMAGES_CATALOG ": %s", store, strerror(errno));
-    if (image_catalog_decode(&catalog, encoded, &mem, &err) == 0)
-        list_present(result, store, &catalog, &mem);
+    list_present(result, store, &mem);
     arena_deinit(&mem);
 }
 
@@ -103,6 +102,14 @@ static void start(struct image_tasks *all, const struct effect_images *e, struct
         plan.argv[3] = arena_str(&mem, e->order);
         plan.argv[4] = c->image_bytes;
     }
+    if (e->task == IMAGES_TASK_PRUNE) {
+        plan.argv[1] = "sweep";
+        plan.argv[3] = "0";
+    }
+    if (e->task == IMAGES_TASK_PUSH) {
+        plan.argv[1] = "accept";
+        plan.argv[3] = c->image_bytes;
+    }
     task->all = all;
     task->number = e->number;
     task->file = plan.hand_fd = memfd_create("images", MFD_CLOEXEC);
@@ -121,9 +128,12 @@ void image_tasks_effect(struct image_tasks *all, const struct effect_images *e)
     (void)image_relay_listen(all->relay, &e->cluster, &why);
     if (e->task == IMAGES_TASK_CATALOG)
         store_catalog(all->config->store, e->order, &result, &why);
+    else if (e->task == IMAGES_TASK_LAYER && !why.len)
+        layer_uploads_write(all->config->store, strtoull(all->config->image_bytes, NULL, 10),
+                            e->order, &result, &why);
     else if (!why.len)
         start(all, e, &why);
-    if (e->task == IMAGES_TASK_CATALOG || why.len)
+    if (e->task == IMAGES_TASK_CATALOG || e->task == IMAGES_TASK_LAYER || why.len)
         all->done(all->arg, &(struct event_data_moved){.number = e->number,
                                                        .why = buf_bytes(&why),
                                                        .result = buf_bytes(&result)});

@@ -2,12 +2,15 @@
 
 #include "base/mem.h"
 #include "daemon/transfer/program.h"
+#include "runtime/beneath.h"
 #include "runtime/procenv.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 struct lender {
     struct pollset *set;
@@ -59,6 +62,25 @@ static bool are_abilities(struct bytes b)
     return true;
 }
 
+/* A container that still runs could replace a directory by a link to the host's files while rsync reads it. */
+static int start_as_root(struct loan *loan, struct pollset *set, struct program_plan *plan,
+                         const char *dir, const char **source, struct arena *mem, struct buf *why)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc = 1;
+
+    plan->hand_fd = fd >= 0 ? beneath_view(fd) : -1;
+    *source = arena_printf(mem, "/proc/self/fd/%d/", PROGRAM_FD);
+    if (plan->hand_fd < 0) {
+        buf_printf(why, "cannot open %s: %s", dir, strerror(errno));
+    } else {
+        rc = program_start(&loan->program, set, plan, why);
+        close(plan->hand_fd);
+    }
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
 static int start(struct loan *loan, struct pollset *set, const char *dir, const struct stat *st,
                  const struct data_wanted *wanted, struct stream_user *ret, struct arena *mem,
                  struct buf *why)
@@ -82,7 +104,8 @@ static int start(struct loan *loan, struct pollset *set, const char *dir, const 
     *next++ = ".";
     *next = arena_printf(mem, "%s/", dir);
     buf_str(why, "at the other host ");
-    if (program_start(&loan->program, set, &plan, why) != 0)
+    if (st->st_uid == 0 ? start_as_root(loan, set, &plan, dir, next, mem, why)
+                        : program_start(&loan->program, set, &plan, why))
         return 1;
     *ret = (struct stream_user){
         .from_fd = plan.from_fd, .to_fd = plan.to_fd, .ended = on_stream_ended, .arg = loan};

@@ -1,5 +1,8 @@
 #include "daemon/transfer/program.h"
 
+#include "base/own_user.h"
+#include "runtime/root_env.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
@@ -13,11 +16,10 @@
 
 #define PATH_SIZE  4096
 #define KILLED_MAX 64
+#define NO_GROUP   65534u
 #define OUT_OF_WAY 10 /* descriptors that are yet to be put in their places stand from here on */
 
 static const char *const places[] = {"/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin"};
-static char *const environment[] = {
-    "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", NULL};
 
 static bool find(const char *name, char path[PATH_SIZE])
 {
@@ -129,19 +131,22 @@ void program_stop(struct program *p)
 
 enum { END_FROM, END_TO, END_SAID, ENDS }; /* pairs: [0] is ours */
 
-/* setpriv of util-linux, which every Debian has, becomes the user. */
+/* setpriv of util-linux, which every Debian has, becomes the user. The program runs outside of the isolation of a
+ * service with its own user id. Another primary group keeps that service from attaching to it with ptrace(). */
 static void make_argv(const struct program_plan *plan, char *path, char *const setpriv,
                       char (*ids)[32], char **ret)
 {
+    bool isolated = own_user_is(plan->uid);
     size_t n = 0;
 
     if (geteuid() == 0 && plan->uid != 0) {
         snprintf(ids[0], sizeof(ids[0]), "--reuid=%u", (unsigned)plan->uid);
-        snprintf(ids[1], sizeof(ids[1]), "--regid=%u", (unsigned)plan->gid);
+        snprintf(ids[1], sizeof(ids[1]), "--regid=%u", isolated ? NO_GROUP : (unsigned)plan->gid);
+        snprintf(ids[2], sizeof(ids[2]), "--groups=%u", (unsigned)plan->gid);
         ret[n++] = setpriv;
         ret[n++] = ids[0];
         ret[n++] = ids[1];
-        ret[n++] = getpwuid(plan->uid) ? "--init-groups" : "--clear-groups";
+        ret[n++] = isolated ? ids[2] : getpwuid(plan->uid) ? "--init-groups" : "--clear-groups";
     }
     ret[n++] = path;
     for (size_t i = 1; plan->argv[i]; i++)
@@ -172,8 +177,11 @@ static int spawn(pid_t *ret, char **argv, const int given[4])
         posix_spawn_file_actions_adddup2(&files, moved[i], i);
     }
     posix_spawn_file_actions_addclosefrom_np(&files, last + 1);
-    int r = posix_spawn(ret, argv[0], &files, &attr, argv, environment);
+    struct arena mem = {0};
+    int r = posix_spawn(ret, argv[0], &files, &attr, argv,
+                        root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem));
 
+    arena_deinit(&mem);
     for (int i = 0; i <= last; i++)
         close(moved[i]);
     posix_spawn_file_actions_destroy(&files);
@@ -228,7 +236,7 @@ static int launch(struct program *p, struct program_plan *plan, char **argv, str
 int program_start(struct program *p, struct pollset *set, struct program_plan *plan,
                   struct buf *why)
 {
-    char path[PATH_SIZE], setpriv[PATH_SIZE], ids[2][32];
+    char path[PATH_SIZE], setpriv[PATH_SIZE], ids[3][32];
     char *argv[PROGRAM_ARGS_MAX + 4];
 
     reap(/* pid= */ 0);

@@ -98,6 +98,7 @@ static void fill(const struct request *r, const struct turn *t, const struct mem
     ret->started_ms = m->row->started_ms;
     ret->clock_off_ms = m->row->clock_off_ms;
     ret->version = m->row->version;
+    ret->architecture = m->row->architecture;
 }
 
 static void bad(struct turn *t, const struct incoming *in, const struct wire_error *err)

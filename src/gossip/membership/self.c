@@ -86,6 +86,11 @@ void self_start(struct self *s, struct turn *t, const struct event_start *start)
         .anew = s->core->anew,
         .version = start->version,
     };
+    if (start->architectures_n) {
+        row.architecture = start->architectures[0];
+        row.emulates = start->architectures + 1;
+        row.emulates_n = start->architectures_n - 1;
+    }
     member_row_copy(&s->mem, &s->row, &row);
 }
 

@@ -77,6 +77,9 @@ static void what_is_mistyped_is_said(void **state)
     refused("--zzzzzz", NULL, "there is no flag --zzzzzz");
     refused("-x", NULL, "there is no flag -x");
     refused("--addr", NULL, "--addr wants ADDR after it");
+    refused("--sync", "--timeout", "--sync needs PATH, but the flag --timeout follows it");
+    refused("--addr", "--output=json", "write --addr=--output=json");
+    refused("--sync", "-o", "the flag -o follows it");
     refused("--addr=", NULL, "it wants a value");
     refused("--all=yes", NULL, "--all takes no value");
     refused("-o", "xml", "table, wide, json or yaml");

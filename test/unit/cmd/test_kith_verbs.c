@@ -1,6 +1,7 @@
 /* Every verb of `kith` that asks a peer, against one that answers from a script. */
 #include "stage.h"
 #include "test.h"
+#include "wire/gen/image.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -138,7 +139,7 @@ static void one_of_several_that_is_refused_keeps_nobody_from_the_others(void **s
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &settled);
     assert_int_equal(stage_kith(&s, "restart api web db --wait"), 1);
     stage_expect(&s, "there is no service api");
-    stage_expect(&s, "it is so");
+    stage_expect(&s, "completed");
     for (unsigned i = 0; i < s.asked_n; i++)
         asked += s.asked[i].kind == WIRE_CHANGE;
     assert_int_equal(asked, 3);
@@ -170,7 +171,7 @@ static void changes_say_who_is_to_have_them(void **state)
 
     stage_say(&s, WIRE_GET_COMMANDS, WIRE_COMMANDS, &(struct commands){&done, 1});
     assert_int_equal(stage_kith(&s, "undo 0123456789abcdef --wait"), 0);
-    stage_expect(&s, "it is so");
+    stage_expect(&s, "completed");
     assert_int_equal(stage_kith(&s, "start api --wait=later"), 2);
     assert_int_equal(stage_kith(&s, "start api --ack 0"), 2);
     stage_expect(&s, "a number of peers, majority or all");
@@ -392,7 +393,32 @@ static void apply_says_what_is_missing(void **state)
     stage_say(&s, WIRE_APPLY, WIRE_CHANGED, &changed);
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &poor);
     assert_int_equal(with_file(&s, "apply", "--wait --timeout 400ms"), 1);
-    stage_expect(&s, "not so in time: api 0 of 1");
+    stage_expect(&s, "timed out waiting for api 0 of 1");
+    stage_deinit(&s);
+}
+
+/* The name may stand for a pushed image, which a registry's image must not replace. */
+static void a_busy_host_leaves_the_tag_unresolved(void **state)
+{
+    (void)state;
+    struct stage s;
+    struct arena mem = {0};
+    struct apply request;
+    struct image_facts other = {.reference = bytes_str("app:1"),
+                                .digest = bytes_str("sha256:1234")};
+
+    stage_init(&s);
+    write_file(&s, "service: api\nrun: {image: 'app:1'}\n");
+    stage_say(&s, WIRE_GET_SERVICES, WIRE_SERVICES, &(struct services){0});
+    stage_say(&s, WIRE_GET_PUSHED, WIRE_FAILED, &(struct failed){.code = FAIL_CODE_BUSY});
+    stage_say(&s, WIRE_RESOLVE_IMAGES, WIRE_RESOLVED_IMAGES,
+              &(struct resolved_images){.images = &other, .images_n = 1});
+    stage_say(&s, WIRE_APPLY, WIRE_CHANGED, &changed);
+    assert_int_equal(with_file(&s, "apply", ""), 0);
+    stage_expect(&s, "the host did not resolve the images");
+    stage_asked(&s, WIRE_APPLY, &request, &mem);
+    assert_int_equal(request.specs[0].container.digest.len, 0);
+    arena_deinit(&mem);
     stage_deinit(&s);
 }
 
@@ -411,7 +437,7 @@ static void apply_fails_as_soon_as_the_version_is_bad(void **state)
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &tried);
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &back);
     assert_int_equal(with_file(&s, "apply", "--wait --timeout 1h"), 1);
-    stage_expect(&s, "api went back to the version before");
+    stage_expect(&s, "api was rolled back");
     stage_expect(&s, "on h1: exit status 3");
     stage_deinit(&s);
 }
@@ -428,7 +454,7 @@ static void a_peer_of_an_earlier_release_is_waited_for_as_well(void **state)
     stage_say(&s, WIRE_CHANGE, WIRE_CHANGED, &changed);
     stage_say(&s, WIRE_GET_SERVICES, WIRE_SERVICES, &(struct services){&runs, 1});
     assert_int_equal(stage_kith(&s, "restart api --wait"), 0);
-    stage_expect(&s, "it is so");
+    stage_expect(&s, "completed");
     stage_deinit(&s);
 }
 
@@ -448,7 +474,7 @@ static void changes_wait_until_they_are_so(void **state)
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_FAILED, &gone);
     assert_int_equal(stage_kith(&s, "stop api --wait"), 0);
     stage_expect(&s, "waiting: api 0 of 1 (slot 0 on h1)");
-    stage_expect(&s, "it is so");
+    stage_expect(&s, "completed");
     assert_int_equal(stage_kith(&s, "rm api --wait"), 0);
     assert_int_equal(stage_kith(&s, "scale api 2 --wait"), 1);
     stage_expect(&s, "there is no service api");
@@ -598,6 +624,7 @@ int main(void)
         cmocka_unit_test(stop_all_says_what_is_left),
         cmocka_unit_test(apply_hands_over_and_waits_until_healthy),
         cmocka_unit_test(apply_says_what_is_missing),
+        cmocka_unit_test(a_busy_host_leaves_the_tag_unresolved),
         cmocka_unit_test(apply_fails_as_soon_as_the_version_is_bad),
         cmocka_unit_test(a_peer_of_an_earlier_release_is_waited_for_as_well),
         cmocka_unit_test(changes_wait_until_they_are_so),

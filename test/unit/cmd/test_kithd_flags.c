@@ -430,8 +430,10 @@ static void http_is_answered_beside_the_peer_or_where_it_is_told_to(void **state
     READ(&l, "--ingress=https://0.0.0.0:443", "--ingress-cert=no.pem");
     assert_int_equal(l.flags.http.entry_cert[0], '/'); /* HAProxy runs in another folder */
     done(&l);
-    READ(&l, "--ingress=https://0.0.0.0:443");
-    refused(&l, "needs --ingress-cert PATH");
+    READ(&l, "--ingress=https://0.0.0.0:443"); /* for the cluster's certificates */
+    assert_int_equal(l.flags.http.entries_n, 1);
+    assert_null(l.flags.http.entry_cert);
+    done(&l);
 }
 
 static void http_answers_to_the_hosts_name_and_those_that_are_given(void **state)

@@ -1,1 +1,1 @@
-unit_modules = ['flat', 'translate']
+unit_modules = ['builds', 'flat', 'translate']

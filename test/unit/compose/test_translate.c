@@ -240,6 +240,36 @@ static void refusals_name_the_key_and_can_be_ignored(void **state)
     refuse("services: {a: {image: a, x-kith: {cuont: 2}}}", (struct translate_options){0},
            ":1:35: x-kith:");
     assert_int_equal(plain("services: {a: {image: a, x-kith: {priority: 7}}}")->priority, 7);
+    (void)plain("services: {a: {image: a, x-kiht: {priority: 7}, x-logging: {}}}");
+    assert_non_null(strstr(buf_cstr(&l.c.warnings), "x-kiht is ignored; did you mean x-kith?"));
+    assert_null(strstr(buf_cstr(&l.c.warnings), "x-logging"));
+    refuse("services: {a: {image: a, x_kith: {priority: 7}}}", (struct translate_options){0},
+           "did you mean x-kith?");
+}
+
+static void an_ingress_name_implies_the_mesh(void **state)
+{
+    (void)state;
+    const struct mesh_spec *m =
+        &plain("services: {a: {image: a, expose: [8000], x-kith: {ingress: shop.example}}}")->mesh;
+
+    assert_int_equal(m->kind, MESH_KIND_HTTP);
+    assert_text(m->port, "p8000");
+    assert_text(m->host, "shop.example");
+    assert_text(m->path, "/");
+    const struct mesh_spec *several =
+        &plain(
+             "services: {a: {image: a, expose: [80], x-kith: {ingress: [a.example, '*.a.example']}}}")
+             ->mesh;
+
+    assert_int_equal(several->more_names_n, 1);
+    assert_true(bytes_equal_str(several->more_names[0].host, "*.a.example"));
+    refuse("services: {a: {image: a, expose: [80], x-kith: {ingress: [a.example, A.example.]}}}",
+           (struct translate_options){0}, "twice");
+    refuse("services: {a: {image: a, expose: [80], x-kith: {ingress: '*.example'}}}",
+           (struct translate_options){0}, "a wildcard such as");
+    refuse("services: {a: {image: a, expose: [80, 81], x-kith: {ingress: shop.example}}}",
+           (struct translate_options){0}, "several ports (p80, p81)");
 }
 
 static struct bytes fingerprint(const char *setting, struct arena *mem)
@@ -402,15 +432,15 @@ static void requests_for_gpus_become_cdi_names(void **state)
 static void start_first_with_several_replicas_gets_a_note(void **state)
 {
     (void)state;
-    const struct tree *note;
-
-    plain("services: {a: {image: a, deploy: {replicas: 2, update_config: {order: start-first}}}}");
-    assert_note("`order: start-first` applies to one replica");
     assert_int_equal(
         plain("services: {a: {image: a, deploy: {update_config: {order: start-first}}}}")->order,
         UPDATE_ORDER_START_FIRST);
-    TREE_EACH (note, result.notes)
-        assert_null(strstr(note->key, "start-first"));
+    assert_int_equal(
+        plain("services: {a: {image: a, deploy: {update_config: {parallelism: 2}}}}")->parallelism,
+        2);
+    assert_int_equal(
+        plain("services: {a: {image: a, deploy: {update_config: {parallelism: 0}}}}")->parallelism,
+        10000);
 }
 
 static void long_names_stay_apart(void **state)
@@ -431,6 +461,7 @@ int main(void)
         cmocka_unit_test(volumes_are_named_as_in_docker),
         cmocka_unit_test(the_image_gives_defaults),
         cmocka_unit_test(ports_are_merged_and_remapped),
+        cmocka_unit_test(an_ingress_name_implies_the_mesh),
         cmocka_unit_test(restart_policies_are_dockers),
         cmocka_unit_test(refusals_name_the_key_and_can_be_ignored),
         cmocka_unit_test(every_scalar_key_changes_the_service_or_is_reported),

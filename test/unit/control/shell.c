@@ -234,6 +234,15 @@ static void run_plan(struct node *n, const struct effect_check *e)
     world_later(n->world, n->index, LATENCY, answer);
 }
 
+static bool has_listener(const struct node *n, const struct open_requests *of)
+{
+    for (const struct process *p = n->processes; p; p = p->next) {
+        if (p->running && (of->pid ? p->pid == of->pid : p->ports[0].port == of->ports[0].port))
+            return !strstr(p->env, "MODE=closed") || n->world->opened;
+    }
+    return false;
+}
+
 static void check(struct node *n, const struct effect_check *e)
 {
     if (e->plan) {
@@ -253,7 +262,11 @@ static void check(struct node *n, const struct effect_check *e)
               !bytes_equal_str(e->path, "/missing") &&
               !(n->world->bad_path && bytes_equal_str(e->path, n->world->bad_path));
 
-    if (p && world_traits(n->world, p->service) & TRAIT_MUTE)
+    if (e->requests.listeners)
+        ok = has_listener(n, &e->requests);
+    else if (e->requests.ports_n)
+        ok = n->world->now_us >= n->world->busy_until_us;
+    else if (p && world_traits(n->world, p->service) & TRAIT_MUTE)
         return;
     answer.event.checked.instance = e->instance;
     answer.event.checked.number = e->number;
@@ -367,6 +380,12 @@ static void look_up(struct node *n, const struct effect_lookup *e)
         if (s->failing_n)
             world_say(n->world, "failing " BYTES_FMT " %u: " BYTES_FMT "@%s", BYTES_ARG(s->name),
                       s->failing_n, BYTES_ARG(s->failing[0].output), n->name);
+        for (uint32_t f = 0; f < s->failing_n; f++) {
+            if (ulid_equal(&s->failing[f].node, &n->id))
+                world_say(n->world, "%s " BYTES_FMT "@%s",
+                          s->failing[f].in_transition ? "in transition" : "closed",
+                          BYTES_ARG(s->name), n->name);
+        }
     }
     for (uint32_t k = 0; k < e->members_n; k++)
         world_say(n->world, "member " BYTES_FMT " %s@%s", BYTES_ARG(e->members[k].name),
@@ -448,6 +467,10 @@ static void apply_plan(struct node *n, const struct network_plan *plan)
 void shell_do(struct node *n, const struct effect *e)
 {
     switch (e->kind) {
+    case EFFECT_ACME:
+        if (n->world->on_acme)
+            n->world->on_acme(n, &e->acme);
+        break;
     case EFFECT_NETWORK:
         apply_plan(n, &e->network);
         break;

@@ -261,6 +261,7 @@ static void take_event(struct node *n, struct turn *t, struct pending *p)
     case EVENT_NETWORK:
         control_network(n->control, t, &p->event);
         break;
+    case EVENT_ACME:
     case EVENT_MENDED:
     case EVENT_NOTIFIED:
         control_acted(n->control, t, &p->event);

@@ -82,6 +82,8 @@ struct node {
 
 struct world {
     kith_time now_us;
+    kith_time busy_until_us; /* until then every instance has a request to answer */
+    bool opened;             /* processes with MODE=closed listen, too */
     struct node nodes[WORLD_NODES_MAX];
     unsigned nodes_n;
     struct pending *pending;
@@ -98,6 +100,7 @@ struct world {
     const char *bad_path; /* checks of it fail everywhere; NULL: none */
     uint16_t taken_port;  /* on every host by somebody else; 0: none */
     struct network_range range; /* of hosts that start from now on; zero: the default */
+    void (*on_acme)(struct node *n, const struct effect_acme *task);  /* may be NULL */
     void (*on_plan)(struct node *n, const struct network_plan *plan); /* may be NULL */
     struct {
         char service[32];

@@ -24,6 +24,7 @@ unit_modules = [
     'net/sockets',
     'net/transport',
     'probe/checks',
+    'probe/open_requests',
     'supervise/log_times',
     'supervise/procs',
     'supervise/procs_end',

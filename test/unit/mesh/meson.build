@@ -1,4 +1,5 @@
 unit_modules = [
+    'exclusion',
     'haproxy_access',
     'haproxy_config',
     'haproxy_steps',

@@ -13,6 +13,7 @@ struct registry_service {
     bool gone, held;
     struct lookup_endpoint endpoints[REGISTRY_MAX];
     uint32_t endpoints_n;
+    uint32_t failing_n; /* these follow the healthy ones in `endpoints` */
 };
 
 static inline struct lookup_endpoint registry_endpoint(uint8_t number, uint16_t port)
@@ -37,7 +38,9 @@ static inline void registry_say(struct mesh *m, struct registry_service *list, u
         services[i] = (struct lookup_service){.name = bytes_str(list[i].name),
                                               .gone = list[i].gone,
                                               .endpoints = list[i].endpoints,
-                                              .endpoints_n = list[i].endpoints_n};
+                                              .endpoints_n = list[i].endpoints_n,
+                                              .failing = list[i].endpoints + list[i].endpoints_n,
+                                              .failing_n = list[i].failing_n};
         if (!list[i].gone && list[i].spec.kind != MESH_KIND_NONE)
             mesh[e.mesh_n++] = (struct lookup_mesh){.service = bytes_str(list[i].name),
                                                     .address = bytes_str(list[i].address),

@@ -1,6 +1,7 @@
 /* Who may call a service, and which requests from outside get to it, as HAProxy's file says it. */
 #include "mesh/haproxy_access.h"
 
+#include "mesh/haproxy_ingress.h"
 #include "registry.h"
 #include "test.h"
 
@@ -85,7 +86,7 @@ static void the_longest_path_is_looked_for_first(void **state)
 {
     (void)state;
     const char *address = "0.0.0.0:80";
-    struct haproxy_entry entry = {&address, 1, NULL};
+    struct haproxy_entry entry = {.addresses = &address, .addresses_n = 1};
     struct mesh_spec all = {.host = bytes_str("shop.example"), .path = bytes_str("/")},
                      api = {.host = bytes_str("shop.example"), .path = bytes_str("/api/")},
                      evil = {.host = bytes_str("a }\n  lua-load x"), .path = bytes_str("/")};
@@ -98,8 +99,7 @@ static void the_longest_path_is_looked_for_first(void **state)
                *second = strstr(text, "use_backend .to.all if ");
 
     assert_true(first && second && first < second);
-    assert_non_null(strstr(text, "{ path /api } or "));
-    assert_non_null(strstr(text, "{ path_beg /api/ }\n"));
+    assert_non_null(strstr(text, "{ path,concat(/) -m beg \"/api/\" }\n"));
     assert_null(strstr(text, "evil"));
     assert_null(strstr(text, "lua-load"));
 }
@@ -109,15 +109,18 @@ static void without_certificates_https_is_left_out(void **state)
 {
     (void)state;
     const char *const addresses[] = {"https://0.0.0.0:443", "0.0.0.0:80"};
-    struct haproxy_entry entry = {addresses, 2, "/certs"};
+    struct haproxy_entry entry = {
+        .addresses = addresses, .addresses_n = 2, .certificates = "/certs"};
 
     haproxy_entry(&out, &mesh, &entry);
     assert_non_null(strstr(buf_cstr(&out), "bind 0.0.0.0:443 ssl crt \"/certs\""));
+    assert_true(haproxy_ingress_has(haproxy_ingress_binds(buf_bytes(&out)), "0.0.0.0:443"));
+    assert_false(haproxy_ingress_has(haproxy_ingress_binds(buf_bytes(&out)), "0.0.0.0:8"));
     entry.certificates = NULL;
     buf_reset(&out);
     haproxy_entry(&out, &mesh, &entry);
     assert_non_null(strstr(buf_cstr(&out), "bind 0.0.0.0:80\n"));
-    assert_null(strstr(buf_cstr(&out), "443"));
+    assert_null(strstr(buf_cstr(&out), ":443"));
     entry.addresses_n = 1; /* it warns of frontends that are nowhere */
     buf_reset(&out);
     haproxy_entry(&out, &mesh, &entry);

@@ -1,9 +1,12 @@
 #include "mesh/haproxy_config.h"
 
+#include "balance/draw.h"
+#include "base/mem.h"
 #include "mesh/haproxy_tls.h"
 #include "registry.h"
 #include "test.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static char *config(struct registry_service *list, uint32_t n, struct buf *out)
@@ -99,7 +102,7 @@ static void who_asks_for_what_is_scaled_to_zero_waits(void **state)
 static void a_trial_gets_its_share(void **state)
 {
     (void)state;
-    struct mesh_share share = {bytes_str("v2"), 100000};
+    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct bytes tag = bytes_str("v2");
     struct registry_service web = {
         .name = "web",
@@ -148,6 +151,85 @@ static void what_a_former_daemon_left_is_looked_for(void **state)
     mesh_deinit(&less);
 }
 
+static struct ulid id_of(uint64_t n)
+{
+    struct ulid id = {0};
+
+    memcpy(id.b, &n, sizeof(n));
+    return id;
+}
+
+static int compare_u64(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+/* Two ids whose hashes give the same server id. */
+static void find_collision(struct ulid ret[2])
+{
+    enum { TRIES = 400000 };
+    uint64_t *all = mem_alloc(TRIES * sizeof(*all)), i;
+
+    for (i = 0; i < TRIES; i++) {
+        struct ulid id = id_of(i * 0x9e3779b97f4a7c15u);
+
+        all[i] = draw_hash(id.b, sizeof(id.b)) % INT32_MAX << 32 | i;
+    }
+    qsort(all, TRIES, sizeof(*all), compare_u64);
+    for (i = 1; i < TRIES && all[i] >> 32 != all[i - 1] >> 32; i++)
+        ;
+    assert_true(i < TRIES);
+    ret[0] = id_of((uint32_t)all[i - 1] * 0x9e3779b97f4a7c15u);
+    ret[1] = id_of((uint32_t)all[i] * 0x9e3779b97f4a7c15u);
+    mem_free(all);
+}
+
+static void server_ids_are_unique_and_stable(void **state)
+{
+    (void)state;
+    struct ulid ids[2];
+
+    find_collision(ids);
+    for (int first = 0; first < 2; first++) {
+        struct registry_service web = {
+            .name = "web",
+            .spec.kind = MESH_KIND_HTTP,
+            .endpoints = {registry_endpoint(1, 8001), registry_endpoint(2, 8002)},
+            .endpoints_n = 1};
+        struct mesh m = {0};
+
+        web.endpoints[0].instance = ids[first];
+        web.endpoints[1].instance = ids[!first];
+        registry_say(&m, &web, 1);
+        uint32_t number = mesh_find(&m, bytes_str("web"))->servers[0].number;
+
+        web.endpoints_n = 2;
+        registry_say(&m, &web, 1);
+        assert_int_equal(mesh_server(mesh_find(&m, bytes_str("web")), &ids[first])->number, number);
+        assert_int_equal(mesh_server(mesh_find(&m, bytes_str("web")), &ids[!first])->number,
+                         number + 1);
+        mesh_deinit(&m);
+    }
+}
+
+static void an_endpoint_needs_a_valid_address(void **state)
+{
+    (void)state;
+    struct registry_service web = {
+        .name = "web",
+        .spec.kind = MESH_KIND_HTTP,
+        .endpoints = {registry_endpoint(1, 8001), registry_endpoint(2, 8002)},
+        .endpoints_n = 2};
+    struct buf out = {0};
+
+    web.endpoints[0].addr = bytes_str("10.0.0.999");
+    assert_null(strstr(config(&web, 1, &out), ":8001"));
+    assert_non_null(strstr(buf_cstr(&out), ":8002"));
+    buf_deinit(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +239,8 @@ int main(void)
         cmocka_unit_test(who_asks_for_what_is_scaled_to_zero_waits),
         cmocka_unit_test(a_trial_gets_its_share),
         cmocka_unit_test(what_a_former_daemon_left_is_looked_for),
+        cmocka_unit_test(server_ids_are_unique_and_stable),
+        cmocka_unit_test(an_endpoint_needs_a_valid_address),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

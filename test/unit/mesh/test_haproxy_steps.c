@@ -241,7 +241,7 @@ static void endpoints_come_and_go_without_a_reload(void **state)
     registry_say(&m, &web, 1);
     assert_false(m.renewed);
     haproxy_steps(&out, &m);
-    assert_non_null(strstr(buf_cstr(&out), "state maint\nadd server web/"));
+    assert_non_null(strstr(buf_cstr(&out), "state ready\nset server web/"));
     assert_non_null(strstr(buf_cstr(&out), " 10.0.0.7:8002 id "));
     buf_reset(&out);
     haproxy_steps(&out, &m);
@@ -250,11 +250,48 @@ static void endpoints_come_and_go_without_a_reload(void **state)
     mesh_deinit(&m);
 }
 
+/* Server 1 serves and leaves. Server 2 is new, or was ejected. */
+static void hand_over(bool ejected)
+{
+    struct mesh m = {0};
+    struct buf out = {0};
+    struct registry_service web = {
+        .name = "web",
+        .address = "127.77.0.1:5480",
+        .spec = {.kind = MESH_KIND_HTTP},
+        .endpoints = {registry_endpoint(1, 8001), registry_endpoint(2, 8002)},
+        .endpoints_n = ejected ? 2 : 1};
+
+    registry_say(&m, &web, 1);
+    if (ejected)
+        mesh_find(&m, bytes_str("web"))->servers[1].weight = 0;
+    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    web.endpoints[0] = web.endpoints[1];
+    web.endpoints_n = 1;
+    registry_say(&m, &web, 1);
+    buf_reset(&out);
+    haproxy_steps(&out, &m);
+    const char *serves = strstr(buf_cstr(&out), ejected ? "2 weight 100\n" : "2 state ready\n");
+
+    assert_non_null(serves);
+    assert_non_null(strstr(serves, "1 state maint\n"));
+    buf_deinit(&out);
+    mesh_deinit(&m);
+}
+
+static void the_last_server_leaves_only_after_another_serves(void **state)
+{
+    (void)state;
+    hand_over(/* ejected= */ false);
+    hand_over(/* ejected= */ true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(haproxy_has_what_is_wanted_after_any_change),
         cmocka_unit_test(endpoints_come_and_go_without_a_reload),
+        cmocka_unit_test(the_last_server_leaves_only_after_another_serves),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

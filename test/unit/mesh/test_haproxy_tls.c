@@ -242,8 +242,106 @@ static void certificates_of_instances_here_follow_them(void **state)
     assert_string_equal(steps(NOW_S), "");
     haproxy_steps(&out, &mesh);
     api_on((const uint8_t[]){2}, 1);
-    assert_non_null(strstr(steps(NOW_S), "del map ports.map 00000000000000000000000001\n"));
+    assert_non_null(strstr(steps(NOW_S), "del ssl cert 00000000000000000000000001.pem\n"));
     assert_string_equal(steps(NOW_S), "");
+}
+
+/* Beside a healthy instance on another host, one on this host that lookups do not return. */
+static void api_fails_here(bool in_transition, uint16_t port)
+{
+    struct registry_service api = {
+        .name = "api",
+        .address = "127.77.0.1:5480",
+        .spec.kind = MESH_KIND_HTTP,
+        .endpoints = {registry_endpoint(2, 8001), registry_endpoint(HERE, port)},
+        .endpoints_n = 1,
+        .failing_n = 1};
+
+    api.endpoints[0].node = id_of(2);
+    api.endpoints[1].node = id_of(HERE);
+    api.endpoints[1].in_transition = in_transition;
+    registry_say(&mesh, &api, 1);
+}
+
+static const char *server_steps(void)
+{
+    buf_reset(&out);
+    haproxy_steps(&out, &mesh);
+    return buf_cstr(&out);
+}
+
+static void an_instance_in_transition_has_a_certificate_and_no_server(void **state)
+{
+    (void)state;
+    struct mesh_peer peers[] = {member(1), member(2)};
+
+    trust(peers, 2);
+    api_on((const uint8_t[]){2}, 1);
+    load();
+    api_fails_here(/* in_transition= */ true, 8001);
+    assert_non_null(strstr(steps(NOW_S), "add ssl crt-list shown.list 00000000000000000000000001"));
+    assert_string_equal(server_steps(), "");
+    api_on((const uint8_t[]){1, 2}, 2);
+    assert_string_equal(steps(NOW_S), "");
+    assert_non_null(strstr(server_steps(), "add server api/00000000000000000000000001 "));
+    api_fails_here(/* in_transition= */ true, 8001);
+    assert_string_equal(steps(NOW_S), "");
+    assert_string_equal(server_steps(), "set server api/00000000000000000000000001 state maint\n");
+    api_fails_here(/* in_transition= */ false, 8001);
+    assert_non_null(strstr(steps(NOW_S), "del ssl cert 00000000000000000000000001.pem\n"));
+    assert_false(mesh.renewed);
+}
+
+static void an_instance_that_never_served_loses_its_certificate(void **state)
+{
+    (void)state;
+    struct mesh_peer peers[] = {member(1), member(2)};
+
+    trust(peers, 2);
+    api_fails_here(/* in_transition= */ true, 8001);
+    load();
+    assert_null(strstr(config(), "server 00000000000000000000000001 "));
+    assert_string_equal(steps(NOW_S), "");
+    api_on((const uint8_t[]){2}, 1);
+    assert_non_null(strstr(steps(NOW_S), "del ssl cert 00000000000000000000000001.pem\n"));
+}
+
+static void an_instance_that_restarts_on_another_port_causes_a_reload(void **state)
+{
+    (void)state;
+    struct mesh_peer peers[] = {member(1), member(2)};
+
+    trust(peers, 2);
+    api_on((const uint8_t[]){1, 2}, 2);
+    load();
+    api_fails_here(/* in_transition= */ true, 8002);
+    assert_true(mesh.renewed);
+}
+
+static void no_handshake_succeeds_without_a_port(void **state)
+{
+    (void)state;
+    struct mesh_peer peers[] = {member(1), member(2)};
+
+    trust(peers, 2);
+    api_on((const uint8_t[]){2}, 1);
+    load();
+    for (int round = 0; round < 2; round++) {
+        api_on((const uint8_t[]){1, 2}, 2);
+        const char *text = steps(NOW_S), *added = strstr(text, "add map ports.map ");
+
+        assert_non_null(added);
+        assert_non_null(strstr(added, "add ssl crt-list "));
+        assert_null(strstr(added, "del map "));
+        assert_int_equal(strstr(text, "del map ") != NULL, round == 1);
+        haproxy_steps(&out, &mesh);
+        api_on((const uint8_t[]){2}, 1);
+        assert_null(strstr(steps(NOW_S), "del map "));
+    }
+    assert_int_equal(haproxy_tls_steps(&out, &mesh, NOW_S), NOW_S + HAPROXY_TLS_LINGER_S);
+    assert_string_equal(steps(NOW_S + HAPROXY_TLS_LINGER_S),
+                        "del map ports.map 00000000000000000000000001\n");
+    assert_string_equal(steps(NOW_S + HAPROXY_TLS_LINGER_S), "");
 }
 
 /* The rules come with the file, and certificates by commands, which would be sooner. */
@@ -321,6 +419,10 @@ int main(void)
         cmocka_unit_test_teardown(who_joins_is_believed_without_a_new_worker, end),
         cmocka_unit_test_teardown(five_hundred_join_within_a_minute, end),
         cmocka_unit_test_teardown(certificates_of_instances_here_follow_them, end),
+        cmocka_unit_test_teardown(an_instance_in_transition_has_a_certificate_and_no_server, end),
+        cmocka_unit_test_teardown(an_instance_that_never_served_loses_its_certificate, end),
+        cmocka_unit_test_teardown(an_instance_that_restarts_on_another_port_causes_a_reload, end),
+        cmocka_unit_test_teardown(no_handshake_succeeds_without_a_port, end),
         cmocka_unit_test_teardown(nobody_comes_in_before_it_is_known_who_may, end),
         cmocka_unit_test_teardown(certificates_are_renewed_in_time, end),
         cmocka_unit_test_teardown(a_host_is_made_known_before_its_first_server, end),

@@ -99,7 +99,7 @@ static void errors_that_another_endpoint_made_good_count(void **state)
 static void a_trial_that_fails_is_withdrawn(void **state)
 {
     (void)state;
-    struct mesh_share share = {bytes_str("v2"), 100000};
+    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct bytes tag = bytes_str("v2");
     struct registry_service web = {
         .name = "web",
@@ -144,7 +144,7 @@ static void a_trial_that_fails_is_withdrawn(void **state)
 static void few_errors_are_enough_where_there_is_nothing_else(void **state)
 {
     (void)state;
-    struct mesh_share share = {bytes_str("v2"), 100000};
+    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct mesh_service s = {.name = bytes_str("web"), .spec = {.traffic = &share, .traffic_n = 1}};
 
     for (uint32_t i = 0; i < 3 * TRIAL_REQUESTS; i++)
@@ -363,6 +363,7 @@ static void one_that_becomes_slow_is_hardly_felt(void **state)
     uint64_t now_us = 1000000;
     struct rng rng;
 
+    s->spec.sheds_load = true;
     rng_seed(&rng, 3);
     uint32_t apart_us = prepare(h, 40000, 70);
 
@@ -393,6 +394,7 @@ static void what_is_too_much_is_refused(void **state)
     uint64_t now_us = 1000000;
     struct rng rng;
 
+    s->spec.sheds_load = true;
     rng_seed(&rng, 4);
     uint32_t apart_us = prepare(h, 5000, 50);
 
@@ -409,6 +411,40 @@ static void what_is_too_much_is_refused(void **state)
     free(h);
 }
 
+/* Quick pages, then 16 requests of 300 ms in flight. Returns the time afterwards. */
+static uint32_t rush(struct mesh *m, const struct mesh_server *server)
+{
+    uint32_t now_ms = 1000;
+
+    for (int i = 0; i < 60 && !server->limit; i++, now_ms += 50) {
+        for (int k = 0; k < 3; k++)
+            ended(m, server, REQUEST_GOOD, i < 10 ? 1000 : 300000, now_ms);
+        steering_settle(m, now_ms, 50);
+    }
+    return now_ms;
+}
+
+static void a_limit_is_opt_in_and_expires(void **state)
+{
+    (void)state;
+    for (int sheds = 0; sheds < 2; sheds++) {
+        struct mesh m = {0};
+        struct mesh_service *s = begin(&m, 1, BALANCING_ADAPTIVE);
+
+        s->spec.sheds_load = sheds;
+        uint32_t now_ms = rush(&m, s->servers);
+
+        assert_int_equal(s->servers->limit != 0, sheds);
+        for (int i = 0; i < 100; i++, now_ms += 50) { /* WebSockets hold all places */
+            steering_note(&m, &(struct request){.service = s->name, .end = REQUEST_REFUSED},
+                          now_ms);
+            steering_settle(&m, now_ms, 50);
+        }
+        assert_int_equal(s->servers->limit, 0);
+        mesh_deinit(&m);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -423,6 +459,7 @@ int main(void)
         cmocka_unit_test(the_last_one_is_never_left_out),
         cmocka_unit_test(one_that_becomes_slow_is_hardly_felt),
         cmocka_unit_test(what_is_too_much_is_refused),
+        cmocka_unit_test(a_limit_is_opt_in_and_expires),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

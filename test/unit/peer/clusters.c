@@ -256,6 +256,7 @@ static void execute(struct clusters *w, unsigned i, const struct effect *e, uint
         w->all[i].open = !key32_is_zero(&e->gateway.ring_secret);
         break;
     case EFFECT_MESH_RELAY:
+    case EFFECT_INGRESS:
         w->all[i].ways = w->all[i].served = 0;
         for (uint32_t k = 0; k < e->mesh_relay.ways_n; k++) {
             w->all[i].ways += e->mesh_relay.ways[k].gateways_n > 0;

@@ -1,4 +1,5 @@
 unit_modules = [
+    'beneath',
     'cgroup',
     'confine',
     'container',
@@ -6,6 +7,7 @@ unit_modules = [
     'numa',
     'outlog',
     'procenv',
+    'root_env',
     'rundir',
 ]
 unit_sources = files('../daemon/hosting.c', '../daemon/rig.c')

@@ -342,15 +342,24 @@ static void test_what_comes_later_is_refused(void **state)
     refuse(LEAST "failover: {to: us, when: late}\n", "3:26: failover.when: is down or busy");
     refuse(LEAST "export: {}\n", "3:9: export.to is missing; write to: [us]");
     refuse(LEAST "export: {to: us, ports: [http]}\n", "3:9: export.ports: there is no port http");
-    refuse(LEAST "mesh: udp\n", "3:7: mesh: is http or tcp, or {http: PORT} by the name of "
-                                "one of its ports; write mesh: http, or tcp");
+    refuse(LEAST "mesh: udp\n",
+           "3:7: mesh: is http, http2, grpc or tcp, or {http: PORT} by the name of "
+           "one of its ports; write mesh: http, or tcp");
     refuse(LEAST "ports: {a: auto}\nmesh: http\nfallback: a\n",
            "5:11: fallback: is another service than this one, or what is answered");
     refuse(LEAST "ports: {a: auto}\nmesh: http\nfallback: {stale: 2d}\n",
            "5:19: fallback.stale: \"2d\" is out of range (1s to 1d); write stale: 1h");
     refuse(LEAST "ports: {a: auto}\nmesh: http\nfallback: {stale: -1h}\n",
            "5:19: fallback.stale: \"-1h\" is negative; write stale: 1h");
-    refuse(LEAST "mesh: http\n", "3:7: mesh: of which port? Write mesh: {http: NAME}, as in ports");
+    refuse(
+        LEAST "mesh: http\n",
+        "3:7: mesh: the service has no port; declare one in ports, or with expose in a Compose file");
+    refuse(
+        LEAST "ports: {a: auto, b: auto}\ningress: shop.example\n",
+        "4:10: ingress: the service has several ports (a, b); choose one with mesh: {http: NAME}");
+    refuse(
+        LEAST "ports: {a: auto}\ningress: https://shop.example\n",
+        "4:10: ingress: is a host name without scheme, port or path, a wildcard such as \"*.shop.example\", or a list of these; write ingress: shop.example");
     refuse(LEAST "balance: hash\n", "3:10: balance: is for a service that is reached through the "
                                     "mesh; write mesh: http");
     refuse(LEAST "partition: qorum\n", "3:12: partition: \"qorum\" is not known here; write "

@@ -161,12 +161,12 @@ static void fill_mesh(struct rng *rng, struct service_spec *s, struct lists *l)
     else if (rng_below(rng, 2))
         s->mesh.fallback = bytes_str("old");
     if (rng_below(rng, 2)) {
-        l->traffic[0] = (struct mesh_share){bytes_str("v2"), 100000};
-        l->traffic[1] = (struct mesh_share){bytes_str("a b"), 10};
+        l->traffic[0] = (struct mesh_share){.tag = bytes_str("v2"), .ppm = 100000};
+        l->traffic[1] = (struct mesh_share){.tag = bytes_str("a b"), .ppm = 10};
         s->mesh.traffic = l->traffic;
         s->mesh.traffic_n = 2;
     } else if (rng_below(rng, 2)) {
-        l->traffic[0] = (struct mesh_share){bytes_str("v2"), 100000};
+        l->traffic[0] = (struct mesh_share){.tag = bytes_str("v2"), .ppm = 100000};
         s->mesh.traffic = l->traffic;
         s->mesh.traffic_n = 1;
         s->mesh.promote_ms = 1000 + (uint32_t)rng_below(rng, 100000);
@@ -178,7 +178,9 @@ static void fill_mesh(struct rng *rng, struct service_spec *s, struct lists *l)
     }
     if (rng_below(rng, 2)) {
         s->mesh.host = bytes_str("shop.example");
-        s->mesh.path = bytes_str("/a-b/~c");
+        s->mesh.path = bytes_str("/a-b/~c,'%20:");
+        s->mesh.http2 = rng_below(rng, 2);
+        s->mesh.sheds_load = rng_below(rng, 2);
     }
 }
 

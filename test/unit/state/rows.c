@@ -124,6 +124,9 @@ static void encode_of_stacks(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_SERVICE_ADDRESS:
         service_address_row_encode(out, &(struct service_address_row){.claimed_ms = n});
         break;
+    case TABLE_ID_CERTIFICATE:
+        certificate_row_encode(out, &(struct certificate_row){.fence = n});
+        break;
     case TABLE_ID_STORED:
         stored_row_encode(out, &(struct stored_row){.bytes = n});
         break;
@@ -164,6 +167,7 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     }
     case TABLE_ID_NETWORK:
     case TABLE_ID_SERVICE_ADDRESS:
+    case TABLE_ID_CERTIFICATE:
     case TABLE_ID_STORED:
     case TABLE_ID_IMAGE:
     case TABLE_ID_STACK:
@@ -298,7 +302,8 @@ static size_t key_bytes(enum table_id table)
     if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL ||
         table == TABLE_ID_PAST_EDGES || table == TABLE_ID_ROTATED)
         return 16;
-    if (table == TABLE_ID_NETWORK || table == TABLE_ID_SERVICE_ADDRESS)
+    if (table == TABLE_ID_NETWORK || table == TABLE_ID_SERVICE_ADDRESS ||
+        table == TABLE_ID_CERTIFICATE)
         return 16;
     if (table == TABLE_ID_SEALING_KEY)
         return 65;

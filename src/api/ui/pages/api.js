@@ -14,6 +14,33 @@ export class Refused extends Error {
 
 const TRIES = 10;
 
+/* The browser sends the cookie to every port of this host. It is valid only with this key, which only this origin has. */
+const KEY = "kith.session-key";
+let unstored = ""; /* where the browser refuses storage */
+
+function sessionKey() {
+    try {
+        return localStorage.getItem(KEY) || unstored;
+    } catch {
+        return unstored;
+    }
+}
+
+/** @param {string} key */
+export function keepKey(key) {
+    try {
+        localStorage.setItem(KEY, key);
+    } catch {
+        unstored = key;
+    }
+}
+
+/** An event stream cannot have headers, so its key is in the query. @param {string} path below /api/v1, with a query */
+export function openStream(path) {
+    const key = sessionKey();
+    return new EventSource("/api/v1" + path + (key && "&session_key=" + key));
+}
+
 /**
  * A page makes more requests at once than a role may allow in a second. Those that are told to wait have done nothing.
  * @param {string} path
@@ -37,7 +64,7 @@ async function patiently(path, options) {
 export async function ask(path, options) {
     let answer;
     try {
-        answer = await patiently(path, {credentials: "same-origin", ...options});
+        answer = await patiently(path, {credentials: "same-origin", ...options, headers: {"X-Kith-Session-Key": sessionKey()}});
     } catch {
         throw new Refused(0, "", "this peer does not answer");
     }
@@ -80,9 +107,12 @@ export async function readSession() {
 
 /** @param {string} token @returns {Promise<Session>} */
 export async function signIn(token) {
-    return (await ask("/ui/session", {method: "POST", body: token})).data;
+    const {key, ...session} = (await ask("/ui/session", {method: "POST", body: token})).data;
+    keepKey(key);
+    return session;
 }
 
 export async function signOut() {
     await ask("/ui/session", {method: "DELETE"});
+    keepKey("");
 }

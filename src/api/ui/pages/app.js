@@ -202,8 +202,8 @@ const trusted = /** @type {any} */ (window).trustedTypes?.createPolicy("kith", {
 if ("serviceWorker" in navigator)
     navigator.serviceWorker.register(trusted ? trusted.createScriptURL("/ui/worker.js") : "/ui/worker.js").catch(() => {});
 
+void signInByLink(); /* first, so that the page does not start with the session that the link replaces */
 start(drawPage);
-void signInByLink();
 setInterval(() => {
     if (!document.hidden)
         draw(); /* ages */

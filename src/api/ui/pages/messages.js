@@ -1,6 +1,6 @@
 /* Messages of topics, as they come, for as long as the page is in sight; and sending one. Above them are the queues and streams of the bus. */
 import {confirm} from "./actions.js";
-import {change} from "./api.js";
+import {change, openStream} from "./api.js";
 import {note} from "./dialog.js";
 import {button, empty, heading, panel, said} from "./parts.js";
 import {queueOrStream, queuesAndStreams} from "./queues.js";
@@ -37,7 +37,7 @@ function listen(pattern) {
     close();
     if (heard.pattern !== pattern)
         Object.assign(heard, {pattern, messages: [], dropped: 0});
-    heard.source = new EventSource("/api/v1/messages?pattern=" + encodeURIComponent(pattern));
+    heard.source = openStream("/messages?pattern=" + encodeURIComponent(pattern));
     heard.source.addEventListener("message", (event) => {
         heard.messages = [JSON.parse(event.data), ...heard.messages].slice(0, KEPT);
         draw();

@@ -1,5 +1,5 @@
 /* Signing in and out. */
-import {signIn, signOut} from "./api.js";
+import {keepKey, signIn, signOut} from "./api.js";
 import {openDialog} from "./dialog.js";
 import {retryLogs} from "./logs.js";
 import {button} from "./parts.js";
@@ -7,9 +7,16 @@ import {choose, chosen} from "./settings.js";
 import {open, renewSession, session} from "./state.js";
 import {h} from "./view.js";
 
+/** The service worker shows the cached state while the host is unreachable. The next user must not see it. */
+async function clearCachedState() {
+    if ("caches" in window)
+        await caches.delete("kith-state");
+}
+
 /** @param {string} token */
 async function enter(token) {
     await signIn(token);
+    await clearCachedState();
     await renewSession();
     open(); /* the stream tells what its client may see */
     retryLogs();
@@ -64,8 +71,7 @@ export function openSignIn(then) {
 
 export async function leave() {
     await signOut();
-    if ("caches" in window)
-        await caches.delete("kith-state");
+    await clearCachedState();
     location.assign("/ui/");
 }
 
@@ -75,6 +81,7 @@ export async function signInByLink() {
     if (!match)
         return;
     history.replaceState(null, "", location.pathname + location.search);
+    keepKey("");
     try {
         await enter(decodeURIComponent(match[1]));
     } catch {

@@ -2,7 +2,7 @@
  * What the pages show, as this peer says it. A page names what it needs while it is drawn (use()); that is read, and read again when something
  * happened that it may be about. What happens is told by one stream, which is closed while nobody looks.
  */
-import {ask, readSession} from "./api.js";
+import {ask, readSession, openStream} from "./api.js";
 import {chosen, readChoices} from "./settings.js";
 
 const SOON_MS = 150; /* several things mostly happen at once */
@@ -227,7 +227,7 @@ export function open() {
         }
         return;
     }
-    source = new EventSource("/api/v1/changes?events" + (position && "&after=" + position));
+    source = openStream("/changes?events" + (position && "&after=" + position));
     source.addEventListener("begin", (event) => {
         position = event.lastEventId;
         if (link.live)

@@ -11,6 +11,13 @@ const SVG_TAGS = new Set(["svg", "g", "path", "circle", "rect", "line", "text", 
 /** @type {WeakMap<Node, {props: Record<string, any>, key: any, tag: string}>} */
 const known = new WeakMap();
 
+const CONTROLS = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+
+/** Control characters are invisible or reorder the text around them, so they are shown as escapes. @param {string} text */
+function visible(text) {
+    return text.replace(CONTROLS, (c) => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0"));
+}
+
 /**
  * @param {Child[]} from
  * @param {Array<VNode | string>} to
@@ -22,7 +29,7 @@ function flatten(from, to) {
         else if (typeof child === "number")
             to.push(String(child));
         else if (child)
-            to.push(child);
+            to.push(typeof child === "string" ? visible(child) : child);
     }
     return to;
 }
@@ -66,7 +73,7 @@ function set(element, name, value, was) {
     } else if (value === false || value === null || value === undefined) {
         element.removeAttribute(name);
     } else {
-        element.setAttribute(name, String(value));
+        element.setAttribute(name, name === "title" ? visible(String(value)) : String(value));
     }
 }
 

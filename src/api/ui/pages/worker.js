@@ -20,16 +20,18 @@ worker.addEventListener("activate", (/** @type {any} */ event) => {
 });
 
 const APART_MS = 10000; /* a state is kept so often at most, however often it is read */
-/** @type {Map<string, number>} */
-const keptAt = new Map();
+
+/** @param {Cache} cache @param {Request} request */
+async function cachedAt(cache, request) {
+    return Number((await cache.match(request))?.headers.get("X-Kith-Kept") || 0);
+}
 
 /** @param {Request} request */
 async function askForState(request) {
     const cache = await caches.open(STATE);
     try {
         const answer = await fetch(request);
-        if (answer.ok && Date.now() - (keptAt.get(request.url) || 0) > APART_MS) {
-            keptAt.set(request.url, Date.now());
+        if (answer.ok && Date.now() - await cachedAt(cache, request) > APART_MS) {
             const headers = new Headers({"Content-Type": "application/json", "X-Kith-Kept": String(Date.now())});
             await cache.put(request, new Response(await answer.clone().blob(), {headers}));
         }

@@ -47,6 +47,9 @@ int caller_open(struct caller *c, struct kith *k)
     if (!getenv("KITH_MESSAGES")) /* services cannot ask what there is */
         bus_learn_functions(k, NULL, &c->book);
     caller_hear_signs(c->bus.nats);
+    /* A server reads its accounts again for a new token, and then closes connections that it was greeting. */
+    if (c->bus.holder.is && nats_ping(c->bus.nats, c->until_us) == NATS_LOST)
+        return caller_move(c);
     return KITH_DONE;
 }
 

@@ -253,7 +253,7 @@ int bus_rule_do(struct kith *k)
     if (status == KITH_DONE)
         status = bus_open_roaming(&b, k, /* turn= */ 0);
     if (status == KITH_DONE)
-        status = bus_be_nobody();
+        status = bus_drop_root(BUS_RULE_DO_HELPER);
     while (status == KITH_DONE) {
         status = take(&b, &figures);
         tell_figures(k, &figures);

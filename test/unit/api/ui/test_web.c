@@ -100,6 +100,8 @@ static void pages_are_open_to_everybody_and_the_cluster_is_not(void **state)
     exchange_deinit(&session);
 }
 
+static char key[65]; /* of the last session */
+
 /* The cookie's value, into `ret`. */
 static void sign_in(char ret[200])
 {
@@ -111,6 +113,8 @@ static void sign_in(char ret[200])
     snprintf(ret, 200, "%.*s", (int)strcspn(strchr(x.answer.cookie, '=') + 1, ";"),
              strchr(x.answer.cookie, '=') + 1);
     assert_null(strstr(ret, TOKEN));
+    snprintf(key, sizeof(key), "%.64s", strstr(buf_cstr(&x.answer.body), "\"key\":\"") + 7);
+    assert_null(strstr(x.answer.cookie, key));
     exchange_deinit(&x);
 }
 
@@ -119,6 +123,7 @@ static unsigned with_session(const char *value, const char *method, const char *
 {
     struct exchange x = {.from_here = true, .session = bytes_str(value), .from_page = from_page};
 
+    x.session_key = bytes_str(key);
     if (stranger)
         x.stranger = bytes_str(stranger);
     unsigned status = ask(&x, method, target, NULL);
@@ -140,6 +145,10 @@ static void who_has_signed_in_reads_and_changes_from_these_pages_only(void **sta
     assert_int_equal(with_session(value, "GET", secret, /* from_page= */ true, NULL), 403);
     assert_int_equal(with_session(value, "GET", secret, false, "evil.example"), 421);
     assert_int_equal(with_session("1.2", "POST", change, false, NULL), 403);
+    key[0] ^= 1;
+    assert_int_equal(with_session(value, "POST", change, false, NULL), 403);
+    key[0] = '\0';
+    assert_int_equal(with_session(value, "GET", secret, false, NULL), 403);
 }
 
 static void a_wrong_token_another_site_and_a_clear_network_sign_nobody_in(void **state)

@@ -668,6 +668,224 @@ static void whatever_names_a_thing_of_the_host_needs_the_host(void **state)
     assert_true(!apply(w, "shop", container) && world_refused(w, "run on node:*"));
 }
 
+/* ---- ingress names and ports ---- */
+
+static struct service_spec site(const char *name, const char *host, const char *path)
+{
+    struct service_spec spec = world_mode(name, 0, "x");
+
+    spec.mesh = (struct mesh_spec){
+        .kind = MESH_KIND_HTTP, .host = bytes_str(host), .path = bytes_str(path)};
+    return spec;
+}
+
+static bool apply_at(struct world *w, unsigned node, const char *token, struct service_spec spec)
+{
+    return ask(w, node, token, WIRE_APPLY, &(struct apply){.specs = &spec, .specs_n = 1});
+}
+
+static bool has_lost(struct world *w, unsigned node, const char *service)
+{
+    return ingress_claims_winner(&w->nodes[node].control->context.catalog,
+                                 world_service(w, node, service), 0) != NULL;
+}
+
+static bool why_says(struct world *w, const char *token, const char *service, const char *text)
+{
+    assert_true(ask(w, 0, token, WIRE_GET_WHY, &(struct get_why){.what = bytes_str(service)}));
+    for (size_t at = 0; at < w->reply.len; at++) {
+        if (bytes_starts(bytes_of(w->reply.data + at, w->reply.len - at), bytes_str(text)))
+            return true;
+    }
+    return false;
+}
+
+static void two_teams(struct world *w)
+{
+    give(w, role("a", "run service:a-*"));
+    give(w, role("b", "run service:b-*"));
+}
+
+/* The loser's service is the older one, and its request carries a forged claim. */
+static void the_older_claim_on_a_name_wins_after_a_partition(void **state)
+{
+    struct world *w = *state;
+    struct service_spec forged = site("a-web", "Shop.Example.", "/login");
+
+    two_teams(w);
+    assert_true(apply(w, "a", site("a-web", "", "")));
+    world_pass(w, 100 * KITH_MS);
+    world_isolate(w, 2);
+    assert_true(apply_at(w, 2, "b", site("b-shop", "shop.example", "/")));
+    world_pass(w, 100 * KITH_MS);
+    forged.mesh.name_claim.b[15] = forged.mesh.path_claim.b[15] = 1;
+    assert_true(apply(w, "a", forged));
+    heal_all(w);
+    for (unsigned node = 0; node < w->nodes_n; node++)
+        assert_true(has_lost(w, node, "a-web") && !has_lost(w, node, "b-shop"));
+    assert_true(why_says(w, "a", "a-web", "shop.example belongs to another service"));
+    assert_true(why_says(w, NULL, "a-web", "shop.example belongs to b-shop"));
+    assert_true(apply(w, "b", site("b-shop", "shop.example", "/")));
+    assert_true(!apply(w, "a", forged) && world_refused(w, "run on service:<owner>"));
+    assert_true(apply(w, NULL, forged)); /* an administrator lets it share the name */
+    assert_false(has_lost(w, 0, "a-web"));
+    assert_true(apply(w, "a", site("a-more", "shop.example", "/login/more")));
+    assert_false(apply(w, "a", site("a-more", "shop.example", "/logins")));
+}
+
+static struct service_spec publishing(const char *name, struct published_port *port)
+{
+    struct service_spec spec = world_mode(name, 0, "x");
+
+    spec.container.image = bytes_str("web");
+    spec.network = (struct network_spec){
+        .mode = NETWORK_MODE_PRIVATE, .publish = port, .publish_n = port != NULL};
+    return spec;
+}
+
+static void the_older_claim_on_a_port_wins_after_a_partition(void **state)
+{
+    struct world *w = *state;
+    struct published_port all = {.inside = 80, .port = 8080};
+    struct published_port one = {
+        .inside = 81, .port = 8080, .address = bytes_str("10.0.0.1"), .claimed_ms = 1};
+    struct service_spec older = publishing("b-shop", &all), newer = publishing("a-web", &one);
+
+    assert_true(apply(w, NULL, publishing("a-web", NULL)));
+    world_pass(w, 100 * KITH_MS);
+    world_isolate(w, 2);
+    assert_true(apply_at(w, 2, NULL, older));
+    world_pass(w, 100 * KITH_MS);
+    assert_true(apply(w, NULL, newer));
+    heal_all(w);
+    world_pass(w, 5 * KITH_SEC);
+    for (unsigned node = 0; node < w->nodes_n; node++) {
+        const struct network_plan *plan = &w->nodes[node].control->network.plan;
+
+        assert_int_equal(plan->ports_n, 1);
+        assert_int_equal(plan->ports[0].inside, 80);
+    }
+    assert_true(why_says(w, NULL, "a-web", "port 8080/tcp belongs to b-shop"));
+    assert_true(apply(w, NULL, older));
+    assert_true(!apply(w, NULL, newer) && world_refused(w, "b-shop"));
+}
+
+static void the_ports_of_an_idle_ingress_are_reserved(void **state)
+{
+    struct world *w = *state;
+    struct service_spec spec =
+        publishing("a-web", &(struct published_port){.inside = 80, .port = 443});
+
+    two_teams(w);
+    assert_true(!apply(w, "a", spec) && world_refused(w, "port 443, which is reserved"));
+    assert_true(apply(w, NULL, spec));
+    assert_true(apply(w, "a", spec));
+}
+
+static void a_forged_data_name_is_dropped(void **state)
+{
+    struct world *w = *state;
+    struct service_spec spec = world_mode("a-web", 0, "x");
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+
+    two_teams(w);
+    spec.folder = bytes_str("b-shop");
+    for (spec.count = 0; spec.count < 2;
+         spec.count++) { /* when it is created, and when it is changed */
+        assert_true(apply(w, "a", spec));
+        assert_int_equal(service_spec(c, world_service(w, 0, "a-web"))->folder.len, 0);
+        assert_true(service_spec(c, world_service(w, 0, "a-web"))->network.confined);
+    }
+}
+
+static void a_batch_stops_what_another_team_needs(void **state)
+{
+    struct world *w = *state;
+    struct change stop = {.kind = COMMAND_KIND_STOP, .service = bytes_str("b-db")};
+    struct batch_step step = {.change = &stop};
+
+    give(w, role("a", "run service:a-* see service:*"));
+    give(w, role("b", "run service:b-*"));
+    assert_true(apply(w, "b", world_mode("b-db", 1, "x")));
+    assert_true(apply(w, "a", world_edges(w, "a-web", 1, "b-db")));
+    world_until(w, world_healthy(w, 0, "a-web") == 1, 60 * KITH_SEC);
+    assert_true(!ask(w, 0, NULL, WIRE_CHANGE, &stop) && world_refused(w, "needed by a-web"));
+    assert_true(
+        ask(w, 0, "b", WIRE_SUBMIT_BATCH, &(struct submit_batch){.steps = &step, .steps_n = 1}));
+    world_until(w, world_running(w, "b-db") == 0, 60 * KITH_SEC);
+}
+
+static bool submit(struct world *w, const char *token, struct change first, struct change second)
+{
+    struct batch_step steps[] = {{.change = &first}, {.change = &second}};
+
+    return ask(w, 0, token, WIRE_SUBMIT_BATCH,
+               &(struct submit_batch){.steps = steps, .steps_n = 2});
+}
+
+static void a_rollback_does_not_end_isolation(void **state)
+{
+    struct world *w = *state;
+    struct change back = {.kind = COMMAND_KIND_ROLLBACK, .service = bytes_str("a-web")};
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+
+    two_teams(w);
+    assert_true(apply(w, NULL, world_mode("a-web", 0, "shared")));
+    assert_true(apply(w, "a", publishing("a-web", NULL)));
+    assert_true(!ask(w, 0, "a", WIRE_CHANGE, &back) && world_refused(w, "was not isolated"));
+    assert_true(ask(w, 0, NULL, WIRE_CHANGE, &back));
+    assert_true(apply(w, "a", world_mode("a-web", 0, "own")));
+    assert_true(!submit(w, "a", back, back) && world_refused(w, "was not isolated"));
+    assert_true(ask(w, 0, "a", WIRE_CHANGE, &back));
+    const struct service_spec *spec = service_spec(c, world_service(w, 0, "a-web"));
+
+    assert_true(spec->own_user && spec->network.confined);
+}
+
+static void a_batch_brings_back_no_key_under_a_new_name(void **state)
+{
+    struct world *w = *state;
+    struct service_spec spec = world_mode("a-web", 0, "x");
+    struct change rename = {
+        .kind = COMMAND_KIND_RENAME, .service = spec.name, .name = bytes_str("a-new")};
+    struct change back = {.kind = COMMAND_KIND_ROLLBACK, .service = rename.name};
+
+    two_teams(w);
+    spec.user = bytes_str("root");
+    assert_true(apply(w, NULL, spec));
+    assert_true(apply(w, NULL, world_mode("a-web", 0, "x")));
+    assert_true(!submit(w, "a", rename, back) && world_refused(w, "roll back after the batch"));
+    assert_true(submit(w, NULL, rename, back));
+}
+
+static void a_team_follows_only_its_own_move(void **state)
+{
+    struct world *w = *state;
+    struct change move = {.kind = COMMAND_KIND_MOVE,
+                          .id.b = {1, [15] = 1},
+                          .service = bytes_str("a-web"),
+                          .slot = bytes_str("0")};
+    struct get_commands one = {.id = move.id};
+
+    two_teams(w);
+    assert_true(apply(w, "a", world_mode("a-web", 1, "x")));
+    world_until(w, world_healthy(w, 0, "a-web") == 1, 60 * KITH_SEC);
+    assert_true(ask(w, 0, "a", WIRE_CHANGE, &move));
+    assert_true(ask(w, 0, "a", WIRE_GET_COMMANDS, &one));
+    assert_true(!ask(w, 0, "b", WIRE_GET_COMMANDS, &one) && world_refused(w, "see on cluster"));
+    assert_false(ask(w, 0, "a", WIRE_GET_COMMANDS, &(struct get_commands){0}));
+}
+
+static void a_refusal_for_a_stack_cites_no_rule_on_services(void **state)
+{
+    struct world *w = *state;
+    struct remove_stack down = {.stack = bytes_str("shop")};
+
+    give(w, role("a", "see service:*"));
+    assert_true(!ask(w, 0, "a", WIRE_REMOVE_STACK, &down) &&
+                world_refused(w, "lacks run on stack:shop: its roles need a rule for that stack"));
+}
+
 static void lists_have_what_one_may_see(void **state)
 {
     struct world *w = *state;
@@ -762,6 +980,19 @@ static void a_subscription_ends_with_its_right(void **state)
     assert_false(is_unsubscribed(w) || ask(w, 0, "shop", WIRE_SUBSCRIBE, &request));
 }
 
+static void a_request_names_each_role_once(void **state)
+{
+    struct world *w = *state;
+    struct role_row rows[] = {role("one", "see service:*"), role("two", "see service:*"),
+                              role("one", "see node:*")};
+
+    rows[0].includes = &rows[1].name; /* a role that comes later in the request */
+    rows[0].includes_n = 1;
+    assert_false(ask(w, 0, NULL, WIRE_PUT_ROLES, &(struct put_roles){.roles = rows, .roles_n = 3}));
+    assert_true(world_refused(w, "role one: it is there twice"));
+    assert_true(ask(w, 0, NULL, WIRE_PUT_ROLES, &(struct put_roles){.roles = rows, .roles_n = 2}));
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 /* That there is no such host is told only to who may ask. */
@@ -794,6 +1025,7 @@ static void figures_of_a_queue_are_for_who_sees_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        STORY(a_request_names_each_role_once),
         STORY(revocation_beats_any_concurrent_change),
         STORY(figures_of_a_queue_are_for_who_sees_it),
         STORY(a_revocation_for_all_names_who_is_cut_off),
@@ -817,6 +1049,15 @@ int main(void)
         STORY(a_name_cannot_be_taken_from_another_service),
         STORY(a_service_gets_no_more_than_who_applies_it),
         STORY(whatever_names_a_thing_of_the_host_needs_the_host),
+        STORY(the_older_claim_on_a_name_wins_after_a_partition),
+        STORY(the_older_claim_on_a_port_wins_after_a_partition),
+        STORY(the_ports_of_an_idle_ingress_are_reserved),
+        STORY(a_forged_data_name_is_dropped),
+        STORY(a_batch_stops_what_another_team_needs),
+        STORY(a_rollback_does_not_end_isolation),
+        STORY(a_batch_brings_back_no_key_under_a_new_name),
+        STORY(a_team_follows_only_its_own_move),
+        STORY(a_refusal_for_a_stack_cites_no_rule_on_services),
         STORY(lists_have_what_one_may_see),
         STORY(limits_are_kept),
         STORY(a_batch_needs_what_its_commands_need),

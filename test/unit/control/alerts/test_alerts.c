@@ -44,7 +44,7 @@ static void pass(struct world *w, kith_time for_us)
 
 /* ---- what people say ---- */
 
-static void put_rules(struct world *w, const struct alert_rule *rules, uint32_t n)
+static void send_rules(struct world *w, const struct alert_rule *rules, uint32_t n)
 {
     struct alert_receiver to = {.name = bytes_str("people"), .mail = bytes_str("ops@example.org")};
     struct put_alert_rules request = {
@@ -54,8 +54,13 @@ static void put_rules(struct world *w, const struct alert_rule *rules, uint32_t 
     put_alert_rules_encode(&payload, &request);
     world_request(w, 0, WIRE_PUT_ALERT_RULES, buf_bytes(&payload));
     world_until(w, w->reply_kind, KITH_SEC);
-    assert_int_equal(w->reply_kind, WIRE_DONE);
     buf_deinit(&payload);
+}
+
+static void put_rules(struct world *w, const struct alert_rule *rules, uint32_t n)
+{
+    send_rules(w, rules, n);
+    assert_int_equal(w->reply_kind, WIRE_DONE);
 }
 
 static void mark(struct world *w, const struct mark_alert *request)
@@ -589,7 +594,7 @@ static void test_a_queue_is_judged_by_one_server_and_then_by_the_next(void **sta
 static void test_a_trial_that_was_withdrawn_is_told(void **state)
 {
     (void)state;
-    struct mesh_share share = {bytes_str("v2"), 100000};
+    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct mesh_info info = {.service = bytes_str("api"),
                              .withdrawn_trials = 1,
                              .withdrawn = bytes_str("v2: 100 % errors")};
@@ -616,17 +621,70 @@ static void test_a_trial_that_was_withdrawn_is_told(void **state)
     world_free(w);
 }
 
+static void put_role(struct world *w, const char *name, struct access_object on)
+{
+    struct access_rule rule = {ACCESS_RIGHT_RUN, on};
+    struct role_row role = {.name = bytes_str(name), .rules = &rule, .rules_n = 1};
+    struct buf value = {0};
+
+    role_row_encode(&value, &role);
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        rolebook_take(&w->nodes[k].control->context.rolebook, TABLE_ID_ROLE, role.name,
+                      buf_bytes(&value));
+    buf_deinit(&value);
+}
+
+static void test_a_team_on_the_shared_user_is_an_alert(void **state)
+{
+    (void)state;
+    struct service_spec specs[] = {world_spec("team", 0, NULL), world_spec("admins", 0, NULL)};
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    world_apply(w, 0, specs, 2);
+    put_role(w, "deployer", authority_all(OBJECT_KIND_SERVICE));
+    pass(w, 20 * KITH_SEC);
+    assert_int_equal(count(w, 0), 0);
+    put_role(w, "team", authority_one(OBJECT_KIND_SERVICE, specs[0].name));
+    pass(w, 20 * KITH_SEC);
+    assert_int_equal(listed(w, 2, /* all= */ false, &first, &mem), 1);
+    assert_true(bytes_equal_str(first.rule, "shared-user") &&
+                bytes_equal_str(first.subject, "team"));
+    specs[0].user = bytes_str("auto");
+    world_apply(w, 0, specs, 1);
+    until(w, count(w, 0) == 0, 20 * KITH_SEC);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+static void test_two_rules_with_one_name_are_refused(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct alert_rule rules[] = {
+        {.name = bytes_str("b")}, {.name = bytes_str("a")}, {.name = bytes_str("b")}};
+
+    put_rules(w, rules, 2);
+    send_rules(w, rules, 3);
+    assert_int_equal(w->reply_kind, WIRE_FAILED);
+    assert_non_null(strstr(buf_cstr(&w->reply), "two rules have one name"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_lost_host_is_told_of_once_and_so_is_its_return),
         cmocka_unit_test(test_a_lost_majority_is_an_alert),
+        cmocka_unit_test(test_two_rules_with_one_name_are_refused),
         cmocka_unit_test(test_who_cannot_reach_them_passes_the_turn),
         cmocka_unit_test(test_nobody_is_told_of_what_is_silent_or_looked_after),
         cmocka_unit_test(test_a_name_that_there_is_not_is_told),
         cmocka_unit_test(test_a_mesh_that_does_not_work_is_told),
         cmocka_unit_test(test_a_growth_of_the_bus_that_does_not_end_is_told),
         cmocka_unit_test(test_a_queue_is_judged_by_one_server_and_then_by_the_next),
+        cmocka_unit_test(test_a_team_on_the_shared_user_is_an_alert),
         cmocka_unit_test(test_a_trial_that_was_withdrawn_is_told),
         cmocka_unit_test(test_an_alert_keeps_its_beginning_whoever_judges_it),
         cmocka_unit_test(test_an_own_alert_outlasts_a_restart_of_its_host),

@@ -123,12 +123,37 @@ static void test_slots_are_numbers_or_hosts(void **state)
     buf_deinit(&text);
 }
 
+static void test_a_step_decodes_each_specification_once(void **state)
+{
+    (void)state;
+    enum { COUNT = 200 };
+    struct world *w = world_new(1);
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+    const struct service_spec *first[COUNT];
+    const char *names[COUNT];
+
+    for (unsigned k = 0; k < COUNT; k++) {
+        names[k] = arena_printf(&w->kept, "s%u", k);
+        struct service_spec spec = world_spec(names[k], 0, NULL);
+
+        world_apply(w, 0, &spec, 1);
+    }
+    for (unsigned k = 0; k < COUNT; k++)
+        first[k] = service_spec(c, catalog_named(c, bytes_str(names[k])));
+    for (unsigned k = 0; k < COUNT; k++) {
+        assert_ptr_equal(service_spec(c, catalog_named(c, bytes_str(names[k]))), first[k]);
+        assert_true(bytes_equal_str(first[k]->name, names[k]));
+    }
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_circles_made_apart_are_held_out_alike),
         cmocka_unit_test(test_the_order_of_arrival_does_not_matter),
         cmocka_unit_test(test_rows_of_no_sense_are_passed_over),
+        cmocka_unit_test(test_a_step_decodes_each_specification_once),
         cmocka_unit_test(test_slots_are_numbers_or_hosts),
     };
 

@@ -129,7 +129,7 @@ static void test_what_is_reached_by_the_mesh_is_in_it(void **state)
     (void)state;
     struct world *w = a_and_b();
     struct bytes argv[] = {bytes_str("run"), bytes_str("${mesh.a}")}, a = bytes_str("a");
-    struct mesh_share share = {bytes_str("a"), 100000};
+    struct mesh_share share = {.tag = bytes_str("a"), .ppm = 100000};
     struct service_spec user = world_spec("user", 0, NULL), http = user, pair[2];
 
     user.argv = argv, user.argv_n = 2, user.wants = &a, user.wants_n = 1;
@@ -171,9 +171,44 @@ static void test_an_unchanged_service_stays_as_it_is(void **state)
     world_free(w);
 }
 
+/* A client need not send a file, so the peer repeats the checks of values that reach a configuration. */
+static void test_values_that_would_break_a_configuration(void **state)
+{
+    (void)state;
+    struct world *w = a_and_b();
+    struct service_spec spec = world_spec("c", 1, NULL);
+    struct bytes odd = bytes_str("a\"]} b");
+    const struct {
+        struct mesh_spec mesh;
+        const char *why;
+    } cases[] = {
+        {{.kind = MESH_KIND_HTTP, .answer.status = 99}, "fallback.status"},
+        {{.kind = MESH_KIND_HTTP, .answer = {.status = 299, .stale_ms = 1000}}, "fallback.stale"},
+        {{.kind = MESH_KIND_HTTP, .answer = {.status = 503, .type = bytes_str("a\r\nb: c")}},
+         "fallback.type"},
+        {{.kind = MESH_KIND_HTTP, .answer_ms = UINT32_MAX}, "answer_timeout"},
+        {{.kind = MESH_KIND_HTTP, .allow = &odd, .allow_n = 1}, "allow must"},
+        {{.kind = MESH_KIND_HTTP, .cookie = odd}, "header or cookie has"},
+        {{.kind = MESH_KIND_HTTP, .host = odd}, "ingress needs"},
+        {{.kind = MESH_KIND_TCP, .header = bytes_str("a")}, "need mesh: http"},
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        spec.mesh = cases[i].mesh;
+        refused(w, &spec, 1, cases[i].why);
+    }
+    spec.mesh = (struct mesh_spec){0};
+    spec.bus = (struct bus_spec){.uses = true, .subscribe = &odd, .subscribe_n = 1};
+    refused(w, &spec, 1, "a subject is");
+    spec.bus = (struct bus_spec){.uses = true, .streams = &odd, .streams_n = 1};
+    refused(w, &spec, 1, "messages.streams");
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_values_that_would_break_a_configuration),
         cmocka_unit_test(test_what_is_new_waits_for_all_hosts_to_know_it),
         cmocka_unit_test(test_circles_are_refused_with_their_path),
         cmocka_unit_test(test_turning_an_edge_round_is_no_circle),

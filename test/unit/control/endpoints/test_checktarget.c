@@ -73,6 +73,8 @@ static void loopback_and_link_local_are_known(void **state)
     assert_false(checktarget_is_loopback((struct bytes){0}));
     assert_true(checktarget_is_link_local(bytes_str("169.254.1.1")));
     assert_true(checktarget_is_link_local(bytes_str("FE80::1")));
+    assert_true(checktarget_is_link_local(bytes_str("::ffff:169.254.1.1")));
+    assert_false(checktarget_is_loopback(bytes_str("127.999.0.1")));
     assert_false(checktarget_is_link_local(bytes_str("10.0.0.1")));
 }
 

@@ -28,6 +28,29 @@ static void changes_are_told_on_every_host(void **state)
     world_free(w);
 }
 
+static void a_stopping_instance_is_in_transition_until_stop_after_has_passed(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec spec = world_spec("deaf", 2, NULL);
+
+    world_trait(w, "deaf", TRAIT_DEAF);
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_healthy(w, 0, "deaf") == 2, 5 * KITH_SEC);
+    world_pass(w, 2 * LOOKUPS_GATHER);
+    assert_true(world_logged(w, "in transition deaf@a", 0) > 0);
+    size_t before = world_log_end(w);
+
+    world_change(w, 0, COMMAND_KIND_SCALE, "deaf", 1, false);
+    world_pass(w, 900 * KITH_MS);
+    assert_true(world_logged(w, "in transition deaf@a", before) > 0);
+    assert_int_equal(world_logged(w, "closed deaf@a", before), 0);
+    world_until(w, world_logged(w, "signal 15 deaf", before), KITH_SEC);
+    world_pass(w, LOOKUPS_GATHER);
+    assert_true(world_logged(w, "closed deaf@a", before) > 0);
+    world_free(w);
+}
+
 /* One change in a quiet time is told at once, many are told together. */
 static void changes_that_follow_on_one_another_are_told_together(void **state)
 {
@@ -212,6 +235,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(changes_are_told_on_every_host),
+        cmocka_unit_test(a_stopping_instance_is_in_transition_until_stop_after_has_passed),
         cmocka_unit_test(changes_that_follow_on_one_another_are_told_together),
         cmocka_unit_test(endpoints_of_a_dead_host_go_at_once),
         cmocka_unit_test(the_only_endpoint_stays_while_it_answers),

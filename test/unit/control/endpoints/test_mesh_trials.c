@@ -13,7 +13,7 @@ static struct arena mem;
 static int begin(void **state)
 {
     (void)state;
-    struct mesh_share share = {bytes_str("v2"), 100000};
+    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct service_spec api = world_spec("api", 0, NULL);
 
     world = world_new(2);
@@ -73,7 +73,7 @@ static void test_a_bad_one_gets_nothing_anywhere(void **state)
     assert_int_equal(told().withdrawn, 1);
     assert_int_equal(told().spec.traffic[0].ppm, 100000);
     /* who tries it with another share begins anew */
-    struct mesh_share share = {bytes_str("v2"), 50000};
+    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 50000};
     struct service_spec api = world_spec("api", 0, NULL);
 
     api.mesh = (struct mesh_spec){.kind = MESH_KIND_HTTP, .traffic = &share, .traffic_n = 1};

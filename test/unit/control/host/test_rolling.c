@@ -369,6 +369,169 @@ static void test_users_of_many_start_once(void **state)
     world_free(w);
 }
 
+static struct world *replicas(struct service_spec *spec, uint32_t count, enum update_order order)
+{
+    struct world *w = world_new(3);
+
+    *spec = world_mode("api", count, "one");
+    spec->order = order;
+    spec->stop.grace_ms = 10000;
+    world_apply(w, 0, spec, 1);
+    world_until(w, world_healthy(w, 0, "api") == count, 10 * KITH_SEC);
+    world_run(w, 10 * KITH_SEC);
+    return w;
+}
+
+static void apply_mode(struct world *w, struct service_spec *spec, const char *mode)
+{
+    spec->env = world_mode("api", 1, mode).env;
+    world_apply(w, 0, spec, 1);
+}
+
+static uint32_t serving(struct world *w)
+{
+    return service_serving(&w->nodes[0].control->context.catalog, world_service(w, 0, "api"));
+}
+
+static void test_replicas_start_before_they_stop(void **state)
+{
+    struct service_spec spec;
+    struct world *w = replicas(&spec, 4, UPDATE_ORDER_DEFAULT);
+
+    (void)state;
+    apply_mode(w, &spec, "two");
+    for (kith_time until_us = w->now_us + 30 * KITH_SEC; w->now_us < until_us; world_step(w))
+        assert_int_equal(serving(w), 4);
+    assert_int_equal(world_running(w, "api"), 4);
+    assert_int_equal(world_with(w, "api", "MODE=two"), 4);
+    world_free(w);
+}
+
+/* How many of six try a version that never gets healthy, and how many go on serving. */
+static void try_in_parallel(enum update_order order, uint32_t parallelism, uint32_t trying,
+                            uint32_t left)
+{
+    struct service_spec spec;
+    struct world *w = replicas(&spec, 6, order);
+
+    spec.parallelism = parallelism;
+    apply_mode(w, &spec, "sick");
+    for (kith_time until_us = w->now_us + 100 * KITH_SEC; w->now_us < until_us; world_step(w))
+        assert_true(serving(w) >= left);
+    assert_int_equal(world_with(w, "api", "MODE=sick"), trying);
+    apply_mode(w, &spec, "two");
+    world_until(w, world_with(w, "api", "MODE=two") == 6 && world_running(w, "api") == 6,
+                60 * KITH_SEC);
+    world_free(w);
+}
+
+static void test_parallelism_is_honoured(void **state)
+{
+    (void)state;
+    try_in_parallel(UPDATE_ORDER_STOP_FIRST, 0, 1, 5);
+    try_in_parallel(UPDATE_ORDER_STOP_FIRST, 2, 2, 4);
+    try_in_parallel(UPDATE_ORDER_STOP_FIRST, 10000, 5, 1);
+    try_in_parallel(UPDATE_ORDER_DEFAULT, 3, 3, 6);
+    try_in_parallel(UPDATE_ORDER_DEFAULT, 10000, 6, 6);
+}
+
+static struct world *unchecked(struct service_spec *spec, const char *mode)
+{
+    struct world *w = world_new(3);
+
+    *spec = world_mode("api", 2, mode);
+    spec->check = (struct check_spec){0};
+    spec->min_up_ms = 1000;
+    world_apply(w, 0, spec, 1);
+    world_run(w, 10 * KITH_SEC);
+    return w;
+}
+
+static void test_a_successor_without_a_check_has_to_listen(void **state)
+{
+    struct service_spec spec;
+    struct world *w = unchecked(&spec, "one");
+
+    (void)state;
+    apply_mode(w, &spec, "closed");
+    world_run(w, 100 * KITH_SEC);
+    assert_int_equal(world_with(w, "api", "MODE=one"), 2);
+    assert_int_equal(world_with(w, "api", "MODE=closed"), 1);
+    w->opened = true;
+    world_until(w, world_with(w, "api", "MODE=closed") == 2 && world_running(w, "api") == 2,
+                10 * KITH_SEC);
+    world_free(w);
+}
+
+static void test_a_version_that_never_listens_is_rolled_back(void **state)
+{
+    struct service_spec spec;
+    struct world *w = unchecked(&spec, "one");
+
+    (void)state;
+    spec.rollback_ms = 20000;
+    apply_mode(w, &spec, "closed");
+    world_until(w, world_with(w, "api", "MODE=closed") == 1, 5 * KITH_SEC);
+    until_with_at_least(w, 2, "api", world_with(w, "api", "MODE=closed") == 0);
+    assert_int_equal(world_with(w, "api", "MODE=one"), 2);
+    world_free(w);
+}
+
+static void test_a_service_that_never_listened_is_not_waited_for(void **state)
+{
+    struct service_spec spec;
+    struct world *w = unchecked(&spec, "closed");
+
+    (void)state;
+    apply_mode(w, &spec, "closed too");
+    world_until(w, world_with(w, "api", "MODE=closed too") == 2 && world_running(w, "api") == 2,
+                10 * KITH_SEC);
+    world_free(w);
+}
+
+static void test_the_last_healthy_one_waits_for_a_healthy_version(void **state)
+{
+    struct service_spec spec;
+    struct world *w = replicas(&spec, 2, UPDATE_ORDER_STOP_FIRST);
+
+    (void)state;
+    apply_mode(w, &spec, "sick");
+    world_run(w, 10 * KITH_SEC);
+    apply_mode(w, &spec, "sick again");
+    for (kith_time until_us = w->now_us + 200 * KITH_SEC; w->now_us < until_us; world_step(w))
+        assert_int_equal(serving(w), 1);
+    assert_int_equal(world_with(w, "api", "MODE=sick again"), 1);
+    world_free(w);
+}
+
+/* The seconds from a new version to the first stop signal, when requests take so long. */
+static kith_time seconds_to_signal(enum update_order order, kith_time busy_s)
+{
+    struct service_spec spec;
+    struct world *w = replicas(&spec, 2, order);
+    kith_time began_us = w->now_us;
+    size_t at = world_log_end(w);
+
+    w->busy_until_us = began_us + busy_s * KITH_SEC;
+    apply_mode(w, &spec, "two");
+    world_until(w, world_logged(w, "signal 15 api", at), 60 * KITH_SEC);
+    kith_time took_s = (w->now_us - began_us) / KITH_SEC;
+
+    world_free(w);
+    return took_s;
+}
+
+static void test_requests_are_waited_for_up_to_the_grace_period(void **state)
+{
+    (void)state;
+    for (enum update_order order = UPDATE_ORDER_DEFAULT; order <= UPDATE_ORDER_STOP_FIRST;
+         order++) {
+        assert_int_equal(seconds_to_signal(order, 0), 1);
+        assert_int_equal(seconds_to_signal(order, 6), 6);
+        assert_int_equal(seconds_to_signal(order, 1000), 11);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -385,6 +548,13 @@ int main(void)
         cmocka_unit_test(test_endpoints_that_are_absent_for_a_moment_change_nothing),
         cmocka_unit_test(test_a_service_may_want_a_signal_instead_or_nothing),
         cmocka_unit_test(test_users_of_many_start_once),
+        cmocka_unit_test(test_replicas_start_before_they_stop),
+        cmocka_unit_test(test_parallelism_is_honoured),
+        cmocka_unit_test(test_a_successor_without_a_check_has_to_listen),
+        cmocka_unit_test(test_a_version_that_never_listens_is_rolled_back),
+        cmocka_unit_test(test_a_service_that_never_listened_is_not_waited_for),
+        cmocka_unit_test(test_the_last_healthy_one_waits_for_a_healthy_version),
+        cmocka_unit_test(test_requests_are_waited_for_up_to_the_grace_period),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

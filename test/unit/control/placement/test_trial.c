@@ -26,7 +26,8 @@ static struct world *api_runs(void)
 
 static bool all_run(struct world *w, const char *env)
 {
-    return world_with(w, "api", env) == 3 && world_healthy(w, 0, "api") == 3;
+    return world_with(w, "api", env) == 3 && world_running(w, "api") == 3 &&
+           world_healthy(w, 0, "api") == 3;
 }
 
 /* Every peer tells it, as `kith events` does. */
@@ -88,7 +89,7 @@ static void callers_fail(struct world *w, unsigned host)
                              .bad_requests = 30,
                              .bad_errors = 20};
 
-    trial_called(&n->control->context, &t,
+    trial_called(&n->control->place, &n->control->context, &t,
                  &(struct mesh_status){.services = &info, .services_n = 1});
     world_finish(n, &t);
 }
@@ -117,11 +118,81 @@ static void test_what_fails_its_callers_goes_back(void **state)
     world_free(w);
 }
 
+static void rejoin(struct world *w, unsigned node)
+{
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        world_revive(w, k);
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        world_heal(w, k, node);
+}
+
+static void test_errors_while_a_dependency_is_down_roll_nothing_back(void **state)
+{
+    (void)state;
+    struct world *w = api_runs();
+    struct service_spec two = world_mode("api", 3, "two");
+
+    apply(w, world_spec("db", 1, NULL));
+    world_until(w, world_healthy(w, 0, "db") == 1, 10 * KITH_SEC);
+    world_run(w, 10 * KITH_SEC);
+    two.depends_on = &(struct start_dependency){.service = bytes_str("db")};
+    two.depends_on_n = 1;
+    apply(w, two);
+    world_until(w, all_run(w, "MODE=two"), 60 * KITH_SEC);
+    world_change(w, 0, COMMAND_KIND_STOP, "db", 0, /* cascade= */ false);
+    world_until(w, world_healthy(w, 1, "db") == 0, 60 * KITH_SEC);
+    callers_fail(w, 1);
+    world_change(w, 0, COMMAND_KIND_START, "db", 0, /* cascade= */ false);
+    world_until(w, world_healthy(w, 1, "db") == 1, 60 * KITH_SEC);
+    callers_fail(w, 1);
+    world_run(w, 60 * KITH_SEC);
+    assert_true(all_run(w, "MODE=two"));
+    world_free(w);
+}
+
+/* The isolated replica cannot reach its database. The mesh still has those errors after the partition. */
+static void test_errors_during_a_partition_roll_nothing_back(void **state)
+{
+    (void)state;
+    struct world *w = api_runs();
+
+    apply(w, world_mode("api", 3, "two"));
+    world_until(w, all_run(w, "MODE=two"), 60 * KITH_SEC);
+    world_isolate(w, 2);
+    world_run(w, 5 * KITH_SEC);
+    callers_fail(w, 2);
+    rejoin(w, 2);
+    world_run(w, 10 * KITH_SEC);
+    callers_fail(w, 2);
+    world_run(w, 60 * KITH_SEC);
+    assert_true(all_run(w, "MODE=two"));
+    world_free(w);
+}
+
+static void test_the_smaller_side_of_a_partition_rolls_nothing_back(void **state)
+{
+    (void)state;
+    struct world *w = api_runs();
+    struct service_spec two = world_mode("api", 3, "two");
+
+    two.rollback_ms = 20000;
+    apply(w, two);
+    world_sick(w, 2, "api", true);
+    world_isolate(w, 2);
+    world_run(w, 120 * KITH_SEC);
+    world_sick(w, 2, "api", false);
+    rejoin(w, 2);
+    world_run(w, 120 * KITH_SEC);
+    assert_true(all_run(w, "MODE=two"));
+    world_free(w);
+}
+
 /* The same process with another fallback. */
 static struct service_spec with_fallback(const char *mode, const char *text)
 {
     struct service_spec spec = world_mode("api", 3, mode);
 
+    spec.mesh.kind = MESH_KIND_HTTP;
     spec.mesh.answer = (struct mesh_answer){.status = 503, .text = bytes_str(text)};
     return spec;
 }
@@ -195,7 +266,10 @@ static void test_what_is_lost_meanwhile_starts_with_what_was_well(void **state)
 
         apply(w, world_mode("api", 3, "one"));
         world_until(w, world_healthy(w, 0, "api") == 3, 10 * KITH_SEC);
-        apply(w, world_mode("api", 3, modes[k]));
+        struct service_spec bad = world_mode("api", 3, modes[k]);
+
+        bad.order = UPDATE_ORDER_STOP_FIRST;
+        apply(w, bad);
         world_pass(w, 10 * KITH_SEC);
         assert_int_equal(world_healthy(w, 0, "api"), 2);
         while (!has_first(w, lost))
@@ -221,7 +295,7 @@ static void test_going_back_is_told_everywhere_and_lasts(void **state)
     assert_int_equal(world_with(w, "api", "MODE=sick"), 1);
     assert_false(is_told(w, "service-back"));
     world_until(w, all_run(w, "MODE=one"), 20 * KITH_SEC);
-    assert_true(is_told(w, "service-back"));
+    world_until(w, is_told(w, "service-back"), KITH_SEC);
     world_change(w, 1, COMMAND_KIND_RESTART, "api", 0, false);
     world_run(w, 20 * KITH_SEC);
     assert_true(all_run(w, "MODE=one"));
@@ -261,12 +335,13 @@ static void test_going_back_once_more_says_what_there_is(void **state)
     struct arena mem = {0};
     const char *text = try_and_go_back(w, "MODE=one", &mem);
 
-    assert_non_null(strstr(text, "had gone back by itself, since the version of 2023-11-14 22:"));
-    assert_non_null(strstr(text, "nothing restarts. There is none before that"));
+    assert_non_null(
+        strstr(text, "rolled back automatically, because the version of 2023-11-14 22:"));
+    assert_non_null(strstr(text, "nothing restarts. There is no earlier version"));
     apply(w, world_mode("api", 3, "two"));
     world_until(w, all_run(w, "MODE=two"), 20 * KITH_SEC);
     text = try_and_go_back(w, "MODE=two", &mem);
-    assert_non_null(strstr(text, "Once more goes one further back, to the version of 2023"));
+    assert_non_null(strstr(text, "Repeat the command to go back to the version of 2023"));
     world_change(w, 1, COMMAND_KIND_ROLLBACK, "api", 0, false);
     assert_non_null(strstr(text_of_change(w, &mem), "api: back to the version of 2023"));
     world_until(w, all_run(w, "MODE=one"), 30 * KITH_SEC);
@@ -299,7 +374,7 @@ static void test_what_comes_next_starts_at_once(void **state)
     spec.restart = (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 1};
     apply(w, spec);
     world_run(w, 30 * KITH_SEC);
-    assert_int_equal(world_running(w, "api"), 2);
+    assert_true(all_run(w, "MODE=one"));
     apply(w, world_mode("api", 3, "fixed"));
     world_until(w, all_run(w, "MODE=fixed"), 5 * KITH_SEC);
     world_free(w);
@@ -433,6 +508,9 @@ int main(void)
         cmocka_unit_test(test_what_mends_a_broken_one_stays),
         cmocka_unit_test(test_what_cannot_be_started_goes_back_at_once),
         cmocka_unit_test(test_what_fails_its_callers_goes_back),
+        cmocka_unit_test(test_errors_while_a_dependency_is_down_roll_nothing_back),
+        cmocka_unit_test(test_errors_during_a_partition_roll_nothing_back),
+        cmocka_unit_test(test_the_smaller_side_of_a_partition_rolls_nothing_back),
         cmocka_unit_test(test_another_fallback_for_what_is_ill_stays),
         cmocka_unit_test(test_another_fallback_hides_no_bad_process),
         cmocka_unit_test(test_what_is_lost_meanwhile_starts_with_what_was_well),

@@ -54,7 +54,7 @@ static int end(void **state)
 static void they_are_good_again_once_the_file_is_whole(void **state)
 {
     (void)state;
-    struct haproxy_entry entry = {addresses, 2, path};
+    struct haproxy_entry entry = {.addresses = addresses, .addresses_n = 2, .certificates = path};
     struct entry_papers p;
     entry_papers_init(&p, &entry, check);
     assert_true(entry_papers_look(&p)); /* there is no file yet */
@@ -78,7 +78,7 @@ static void they_are_good_again_once_the_file_is_whole(void **state)
 static void what_haproxy_refuses_is_not_good_until_it_changes(void **state)
 {
     (void)state;
-    struct haproxy_entry entry = {addresses, 2, path};
+    struct haproxy_entry entry = {.addresses = addresses, .addresses_n = 2, .certificates = path};
     struct entry_papers p;
     char says[200];
     put("good");
@@ -100,7 +100,7 @@ static void what_haproxy_refuses_is_not_good_until_it_changes(void **state)
 static void nobody_looks_where_there_is_no_https(void **state)
 {
     (void)state;
-    struct haproxy_entry entry = {addresses, 1, path};
+    struct haproxy_entry entry = {.addresses = addresses, .addresses_n = 1, .certificates = path};
     struct entry_papers p;
     entry_papers_init(&p, &entry, check);
     assert_false(entry_papers_look(&p));

@@ -1,4 +1,4 @@
-#include "control/storage/image_rows.h"
+#include "control/common/image_rows.h"
 
 #include "state/hash.h"
 
@@ -29,10 +29,18 @@ static bool read_row(const struct turn *t, const struct ulid *node, struct bytes
            bytes_equal(ret->reference, reference);
 }
 
-bool image_rows_find(const struct context *c, const struct turn *t, struct bytes reference,
+bool image_rows_has(const struct state *state, const struct ulid *node, struct bytes reference)
+{
+    uint8_t key[KEY_BYTES];
+    struct row row;
+
+    return state_look(state, TABLE_ID_IMAGE, key_of(key, node, reference), &row);
+}
+
+bool image_rows_find(const struct catalog *c, const struct turn *t, struct bytes reference,
                      struct image_row *ret, struct arena *mem)
 {
-    const struct members *members = c->catalog.members;
+    const struct members *members = c->members;
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (read_row(t, &m->id, reference, ret, mem))

@@ -1,11 +1,13 @@
 #ifndef KITH_CONTROL_IMAGE_ROWS_H
 #define KITH_CONTROL_IMAGE_ROWS_H
-/* Table image: which hosts have the container images that services name (wire/image_reference.h). */
+/* Table image: which hosts have which container images (wire/image_reference.h). */
 #include "control/common/context.h"
 #include "wire/gen/image.h"
 
-/* The row of any host; false: none has the image. What *ret points to lies in mem. */
-bool image_rows_find(const struct context *c, const struct turn *t, struct bytes reference,
+bool image_rows_has(const struct state *state, const struct ulid *node, struct bytes reference);
+
+/* The row of any host; false: none has the image. *ret points into mem. */
+bool image_rows_find(const struct catalog *c, const struct turn *t, struct bytes reference,
                      struct image_row *ret, struct arena *mem);
 
 /* Makes this host's rows equal to the inventory. */

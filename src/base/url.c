@@ -1,0 +1,33 @@
+#include "base/url.h"
+
+#include <string.h>
+
+/* The offset of the first of these characters at or after `from`; the length if there is none. */
+static size_t find_any(struct bytes text, size_t from, const char *characters)
+{
+    while (from < text.len && !(text.data[from] && strchr(characters, text.data[from])))
+        from++;
+    return from;
+}
+
+struct bytes url_redact(struct bytes url, struct arena *mem)
+{
+    size_t slash = find_any(url, 0, "/?#"), authority = 0, host = 0;
+
+    if (slash + 1 < url.len && url.data[slash] == '/' && url.data[slash + 1] == '/') {
+        authority = host = slash + 2;
+        /* Up to the path, so that a password with an unescaped ? or # is dropped too. */
+        for (size_t at = authority, end = find_any(url, authority, "/"); at < end; at++)
+            host = url.data[at] == '@' ? at + 1 : host;
+    }
+    struct bytes scheme = bytes_of(url.data, authority);
+    struct bytes rest =
+        bytes_of(url.len ? url.data + host : NULL, find_any(url, host, "?#") - host);
+    uint8_t *text = arena_alloc(mem, scheme.len + rest.len + 1);
+
+    if (scheme.len)
+        memcpy(text, scheme.data, scheme.len);
+    if (rest.len)
+        memcpy(text + scheme.len, rest.data, rest.len);
+    return bytes_of(text, scheme.len + rest.len);
+}

@@ -1,0 +1,9 @@
+#ifndef KITH_CMD_KITH_SECRETS_H
+#define KITH_CMD_KITH_SECRETS_H
+/* Secrets that other commands store. */
+#include "cmd/kith/kith.h"
+
+/* Reads a password, without its line end, and stores it after `head` as that secret. Returns an exit status. */
+int secrets_set_password(struct kith *k, struct bytes name, const char *head);
+
+#endif

@@ -1,0 +1,128 @@
+/* `kith certs`. */
+#include "cmd/kith/ask.h"
+#include "cmd/kith/verbs.h"
+#include "os/file.h"
+#include "wire/frame.h"
+
+#include <string.h>
+
+static int list(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_CERTIFICATES, &(struct get_certificates){0},
+                        WIRE_CERTIFICATE_LIST, VIEW_LIST);
+}
+
+static int settings(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_HTTPS, &(struct get_https){0}, WIRE_HTTPS_INFO, VIEW_ONE);
+}
+
+static int change(struct kith *k, enum wire_kind kind, const void *request)
+{
+    struct wire_error err;
+
+    if (wire_check(frame_kind(kind)->type, request, &err))
+        return kith_usage(k, "%s: %s", err.field, err.why);
+    return ask_and_show(k, kind, request, WIRE_DONE, VIEW_LIST);
+}
+
+static int read_ca_certificates(struct kith *k, const char *path, struct bytes *ret)
+{
+    struct buf text = {0};
+    int r = file_read(&text, path, ENABLE_HTTPS_CA_CERTIFICATES_MAX);
+
+    *ret = arena_bytes(&k->mem, buf_bytes(&text));
+    buf_deinit(&text);
+    if (r == FILE_TOO_LONG)
+        return kith_failed("%s has more than %d bytes: give only the CA's root certificate", path,
+                           ENABLE_HTTPS_CA_CERTIFICATES_MAX);
+    if (r != 0 || !ret->len)
+        return kith_failed("cannot read %s: %s", path,
+                           r < 0 ? strerror(-r)
+                           : r   ? "there is no such file"
+                                 : "it is empty");
+    return KITH_DONE;
+}
+
+static int enable(struct kith *k)
+{
+    const struct args *a = &k->args;
+    struct enable_https r = {.accept_terms = args_has(a, FLAG_ACCEPT_TERMS),
+                             .email = bytes_str(kith_word(k, 0)),
+                             .directory = bytes_str(a->text[FLAG_CA] ? a->text[FLAG_CA] : "")};
+    int status = a->text[FLAG_CA_CERT]
+                     ? read_ca_certificates(k, a->text[FLAG_CA_CERT], &r.ca_certificates)
+                     : KITH_DONE;
+
+    return status ? status : change(k, WIRE_ENABLE_HTTPS, &r);
+}
+
+static int disable(struct kith *k)
+{
+    return change(k, WIRE_DISABLE_HTTPS, &(struct disable_https){0});
+}
+
+static bool read_pairs(struct kith *k, enum flag_id id, const struct pair **ret, uint32_t *ret_n)
+{
+    struct pair *pairs = arena_array(&k->mem, k->args.list_n[id], sizeof(*pairs));
+
+    *ret = pairs;
+    for (*ret_n = 0; *ret_n < k->args.list_n[id]; ++*ret_n) {
+        if (!args_pair(bytes_str(k->args.list[id][*ret_n]), &pairs[*ret_n]))
+            return false;
+    }
+    return true;
+}
+
+static int dns(struct kith *k)
+{
+    const struct args *a = &k->args;
+    const char *provider = kith_word(k, 0);
+    struct https_dns d = {.provider = bytes_str(strcmp(provider, "none") == 0 ? "" : provider),
+                          .skips_check = args_has(a, FLAG_NO_DNS_CHECK)};
+
+    if (!read_pairs(k, FLAG_SECRET, &d.secrets, &d.secrets_n) ||
+        !read_pairs(k, FLAG_ENV, &d.variables, &d.variables_n))
+        return kith_usage(k, "--secret takes VARIABLE=NAME, and --env takes VARIABLE=VALUE");
+    if (!args_texts(a, FLAG_ZONE, HTTPS_DNS_ZONES_MAX, HTTPS_DNS_ZONES_MAX_ITEMS, &d.zones,
+                    &d.zones_n, &k->mem) ||
+        !args_texts(a, FLAG_RESOLVER, HTTPS_DNS_RESOLVERS_MAX, HTTPS_DNS_RESOLVERS_MAX_ITEMS,
+                    &d.resolvers, &d.resolvers_n, &k->mem))
+        return kith_usage(k, "--zone takes at most %d domains, and --resolver at most %d addresses",
+                          HTTPS_DNS_ZONES_MAX_ITEMS, HTTPS_DNS_RESOLVERS_MAX_ITEMS);
+    return change(k, WIRE_PUT_HTTPS_DNS, &(struct put_https_dns){.dns = d});
+}
+
+static int retry(struct kith *k)
+{
+    const char *name = kith_word(k, 0);
+
+    return change(k, WIRE_RETRY_CERTIFICATES,
+                  &(struct retry_certificates){.name = bytes_str(name ? name : ""),
+                                               .force = args_has(&k->args, FLAG_FORCE)});
+}
+
+static const struct verb verbs[] = {
+    {"certs enable", "EMAIL", 1, 1, F(ACCEPT_TERMS) | F(CA) | F(CA_CERT),
+     "accept a CA's terms, and order a certificate for each ingress name",
+     "The CA gets the e-mail address. The terms of Let's Encrypt are at https://letsencrypt.org/repository/.\n"
+     "The ingress hosts need Debian's lego. After a change of --ca, every certificate is ordered again.\n",
+     enable},
+    {"certs disable", "", 0, 0, 0, "stop ordering certificates, and discard the account key",
+     "Certificates that were ordered are served until they expire.\n", disable},
+    {"certs dns", "PROVIDER", 1, 1, F(SECRET) | F(ENV) | F(ZONE) | F(RESOLVER) | F(NO_DNS_CHECK),
+     "set up the DNS challenge, which wildcards need",
+     "`lego dnshelp` lists the providers and their variables. The command replaces all earlier DNS settings.\n"
+     "The provider `none` removes them.\n",
+     dns},
+    {"certs retry", "[NAME]", 0, 1, F(FORCE),
+     "try again now for a name, or for all names that are failing",
+     "With --force a name is ordered even if its certificate is valid, it does not seem to lead to this cluster, or the\n"
+     "CA has asked to wait.\n",
+     retry},
+    {"certs settings", "", 0, 0, 0, "show the CA, the e-mail address and the DNS provider", NULL,
+     settings},
+    {"certs", "", 0, 0, 0, "list the certificates of the ingress names", NULL, list},
+};
+
+const struct verb_table verbs_of_certs = {verbs, sizeof(verbs) / sizeof(*verbs)};

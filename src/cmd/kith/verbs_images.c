@@ -1,0 +1,79 @@
+/* `kith images` and `kith images login`. */
+#include "base/label.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/secrets.h"
+#include "cmd/kith/verbs.h"
+#include "wire/gen/image.h"
+#include "wire/registry_login.h"
+
+#include <string.h>
+
+#define PRUNE_TIMEOUT_MS 60000
+
+static int list(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_IMAGES, &(struct get_images){0}, WIRE_IMAGE_LIST, VIEW_LIST);
+}
+
+static int count_unused(struct kith *k, uint32_t *ret)
+{
+    int status;
+    const struct image_list *all =
+        ask(k, WIRE_GET_IMAGES, &(struct get_images){0}, WIRE_IMAGE_LIST, &status);
+
+    *ret = 0;
+    for (uint32_t i = 0; all && i < all->images_n; i++)
+        *ret += !all->images[i].kept;
+    return all ? KITH_DONE : status;
+}
+
+static int prune(struct kith *k)
+{
+    kith_time until_us = ask_now() + ask_timeout_ms(k, PRUNE_TIMEOUT_MS) * KITH_MS;
+    uint32_t before, left;
+    int status = count_unused(k, &before);
+
+    if (status || !ask(k, WIRE_PRUNE_IMAGES, &(struct prune_images){0}, WIRE_DONE, &status))
+        return status;
+    while (!(status = count_unused(k, &left)) && left && ask_now() < until_us)
+        ask_pause();
+    if (status)
+        return status;
+    if (left)
+        return kith_failed(
+            "%u unused images are left: a container may still run one; see `kith images`", left);
+    kith_tell("removed %u unused image%s", before, before == 1 ? "" : "s");
+    return KITH_DONE;
+}
+
+static int login(struct kith *k)
+{
+    struct bytes registry = registry_login_normalize(bytes_str(kith_word(k, 0)), &k->mem);
+    const char *user = kith_word(k, 1), *prefix = kith_word(k, 2);
+    struct bytes name = registry_login_secret(bytes_str(prefix ? prefix : ""), registry, &k->mem);
+
+    if (!label_ok(name))
+        return kith_usage(k, "REGISTRY is a host such as ghcr.io, and PREFIX the beginning of a "
+                             "service's name, of up to 21 letters");
+    if (!*user || strpbrk(user, ":\n"))
+        return kith_usage(k,
+                          "USER cannot contain a colon. The password is read from standard input");
+    return secrets_set_password(
+        k, name, arena_printf(&k->mem, BYTES_FMT "\n%s:", BYTES_ARG(registry), user));
+}
+
+static const struct verb verbs[] = {
+    {"images prune", "", 0, 0, 0, "remove unused images from all hosts",
+     "Keeps the images that `kith images` shows as KEPT, and those that a container runs. Waits until the hosts are done.\n",
+     prune},
+    {"images login", "REGISTRY USER [PREFIX]", 2, 3, 0, "store a login for a container registry",
+     "The password or token is read from standard input; at a terminal it is asked for. It is stored as the secret\n"
+     "registry-HOST, and used from the next deploy on. With PREFIX the secret is PREFIX-registry-HOST, and only for the\n"
+     "stack or the services whose names begin with PREFIX. `kith secret rm` removes it.\n",
+     login},
+    {"images", "", 0, 0, 0, "list the images in the cluster",
+     "SIZE counts layers that are shared with other images too. KEPT: a service, its rollback or a pushed tag names it.\n",
+     list},
+};
+
+const struct verb_table verbs_of_images = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -1,0 +1,120 @@
+/* `kith ingress`. */
+#include "base/ipaddr.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/verbs.h"
+#include "control/network/floating_service.h"
+
+#include <arpa/inet.h>
+#include <net/if.h>
+#include <string.h>
+
+static int show(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO, VIEW_ONE);
+}
+
+static bool read_port(const struct args *a, enum flag_id id, uint16_t *ret)
+{
+    *ret = (uint16_t)a->number[id];
+    return !args_has(a, id) || (a->number[id] >= 1 && a->number[id] <= UINT16_MAX);
+}
+
+static int set(struct kith *k)
+{
+    const struct args *a = &k->args;
+    struct put_ingress r = {0};
+
+    if (!args_texts(a, FLAG_HOSTS, PUT_INGRESS_HOSTS_MAX, PUT_INGRESS_HOSTS_MAX_ITEMS, &r.hosts,
+                    &r.hosts_n, &k->mem))
+        return kith_usage(k, "--hosts takes at most %d names or tags of up to %d bytes",
+                          PUT_INGRESS_HOSTS_MAX_ITEMS, PUT_INGRESS_HOSTS_MAX);
+    if (!args_texts(a, FLAG_TRUSTED_PROXIES, PUT_INGRESS_TRUSTED_PROXIES_MAX,
+                    PUT_INGRESS_TRUSTED_PROXIES_MAX_ITEMS, &r.trusted_proxies, &r.trusted_proxies_n,
+                    &k->mem))
+        return kith_usage(k, "--trusted-proxies takes at most %d addresses or ranges",
+                          PUT_INGRESS_TRUSTED_PROXIES_MAX_ITEMS);
+    if (!read_port(a, FLAG_HTTP_PORT, &r.http_port) ||
+        !read_port(a, FLAG_HTTPS_PORT, &r.https_port))
+        return kith_usage(k, "a port is a number from 1 to 65535");
+    if (!r.hosts_n && !r.trusted_proxies_n && !r.http_port && !r.https_port)
+        return kith_usage(k, "give --hosts, --trusted-proxies, --http-port or --https-port");
+    int status = ask_ack(k, &r.ack);
+
+    return status ? status : ask_and_show(k, WIRE_PUT_INGRESS, &r, WIRE_DONE, VIEW_LIST);
+}
+
+/* ---- a floating address ---- */
+
+static int read_floating(struct kith *k, struct floating_order *ret)
+{
+    const struct args *a = &k->args;
+    const char *given = kith_word(k, 0);
+    struct pair *secrets = arena_array(&k->mem, a->list_n[FLAG_SECRET], sizeof(*secrets));
+    int family = strchr(given, ':') ? AF_INET6 : AF_INET;
+    char *text = arena_alloc(&k->mem, INET6_ADDRSTRLEN);
+    uint8_t address[16];
+
+    if (ipaddr_scope(bytes_str(given)) < IPADDR_PRIVATE || inet_pton(family, given, address) != 1)
+        return kith_usage(k, "%s is not an address that hosts can hold, such as 192.0.2.10", given);
+    *ret =
+        (struct floating_order){.address = inet_ntop(family, address, text, INET6_ADDRSTRLEN),
+                                .interface = a->text[FLAG_INTERFACE] ? a->text[FLAG_INTERFACE] : "",
+                                .hook = a->text[FLAG_HOOK] ? a->text[FLAG_HOOK] : "",
+                                .secrets = secrets,
+                                .secrets_n = a->list_n[FLAG_SECRET]};
+    if (!*ret->hook && (family == AF_INET6 || ret->secrets_n))
+        return kith_usage(k, "an IPv6 address and --secret need --hook");
+    if ((*ret->hook && *ret->hook != '/') || strlen(ret->interface) >= IF_NAMESIZE)
+        return kith_usage(k, "--hook is an absolute path, and --interface a name such as eth0");
+    for (uint32_t i = 0; i < ret->secrets_n; i++) {
+        if (!args_pair(bytes_str(a->list[FLAG_SECRET][i]), &secrets[i]))
+            return kith_usage(k, "--secret takes VARIABLE=NAME");
+    }
+    return KITH_DONE;
+}
+
+static int address(struct kith *k)
+{
+    struct floating_order order;
+    struct service_spec spec;
+    struct wire_error err;
+    int status = read_floating(k, &order);
+    const struct ingress_info *ingress =
+        status ? NULL
+               : ask(k, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO, &status);
+
+    if (!ingress)
+        return status;
+    if (!ingress->selected_n)
+        return kith_failed(
+            "no host accepts requests from outside: run `kith ingress set --hosts all`");
+    if (ingress->hosts_n > SERVICE_SPEC_PREFER_MAX_ITEMS)
+        return kith_failed(
+            "a floating address needs at most %d items in --hosts: select the ingress hosts by a tag",
+            SERVICE_SPEC_PREFER_MAX_ITEMS);
+    order.port = ingress->http_port;
+    order.hosts = ingress->hosts;
+    order.hosts_n = ingress->hosts_n;
+    floating_service_fill(&spec, &order, &k->mem);
+    if (wire_check(&service_spec_struct, &spec, &err))
+        return kith_usage(k, "%s: %s", err.field, err.why);
+    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
+
+    return ask_and_show(k, WIRE_APPLY, &request, WIRE_CHANGED, VIEW_ONE);
+}
+
+static const struct verb verbs[] = {
+    {"ingress address", "ADDRESS", 1, 1, F(INTERFACE) | F(HOOK) | F(SECRET),
+     "keep a floating address on one healthy ingress host",
+     "Creates a service, kith-address-ADDRESS, that holds the address under a lease. `kith instances` shows its host,\n"
+     "and `kith rm` releases the address. Without --hook the hosts must share a network, and it is announced by ARP.\n",
+     address},
+    {"ingress set", "", 0, 0, F(HOSTS) | F(TRUSTED_PROXIES) | F(HTTP_PORT) | F(HTTPS_PORT) | F(ACK),
+     "choose the ingress hosts, their ports and the trusted proxies",
+     "Settings that are not given keep their value. No daemon has to restart. Hosts listen only while a service has an\n"
+     "ingress name. A host that was started with --ingress keeps the addresses of that flag.\n",
+     set},
+    {"ingress", "", 0, 0, 0, "show which hosts accept requests from outside", NULL, show},
+};
+
+const struct verb_table verbs_of_ingress = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -1,0 +1,20 @@
+#ifndef KITH_CONTROL_SERVING_H
+#define KITH_CONTROL_SERVING_H
+/*
+ * Tells the mesh thread which certificates the ingress of this host serves, and for which names it answers challenges.
+ * Each key is opened and sent once. A host without an ingress opens none.
+ */
+#include "control/catalog/certificate_rows.h"
+#include "control/common/context.h"
+
+struct serving {       /* a zeroed one is valid */
+    struct ulid *sent; /* `stored` of those that the mesh thread has, sorted */
+    uint32_t sent_n;
+    uint64_t hash; /* of the last effect without its keys; 0: it was empty */
+};
+
+void serving_deinit(struct serving *s);
+void serving_update(struct serving *s, const struct context *c, struct turn *t,
+                    const struct certificates *all, bool listens);
+
+#endif

@@ -1,0 +1,356 @@
+#include "daemon/acme/lego.h"
+
+#include "base/own_user.h"
+#include "daemon/acme/lego_output.h"
+#include "daemon/acme/pem.h"
+#include "daemon/network/network_tool.h"
+#include "daemon/supervise/spawn.h"
+#include "os/clock.h"
+#include "os/file.h"
+#include "pki/keys.h"
+#include "runtime/beneath.h"
+#include "runtime/root_env.h"
+#include "runtime/rundir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* In the directory of a run. Only WORK belongs to lego's user. */
+#define PROCESS   "process"
+#define DIRECTORY "directory"
+#define OUTPUT    "output"
+#define WORK      "work"
+
+#define ARGS_MAX    64
+#define READ_MAX    65536
+#define TIMED_OUT   124 /* as timeout(1) exits */
+#define BY_A_SIGNAL 128
+
+static uid_t lego_user(void)
+{
+    return geteuid() == 0 ? own_user_builtin(bytes_str("kith-acme")) : geteuid();
+}
+
+static const char *directory_of(const char *root, const struct effect_acme *task, struct arena *mem)
+{
+    return arena_printf(mem, "%s/%s", root, ulid_text(&task->id).s);
+}
+
+bool lego_is_installed(struct acme_result *ret, struct arena *mem)
+{
+    if (network_tool_find("lego", mem) != NULL)
+        return true;
+    pem_fail(ret, ACME_OUTCOME_NO_LEGO, mem, "lego is not installed: run `apt install lego`");
+    return false;
+}
+
+/* ---- its process ---- */
+
+static bool find_process(struct process *ret, const char *dir, struct arena *mem)
+{
+    char boot[PROCFS_BOOT_ID_LEN + 1], *rest = arena_str(mem, rundir_read(dir, PROCESS, mem));
+    long pid = strtol(rest, &rest, 10);
+    uint64_t start_time = strtoull(rest, &rest, 10);
+    procfs_boot_id(boot);
+    return pid > 1 && start_time != 0 && *rest == ' ' && strcmp(rest + 1, boot) == 0 &&
+           process_open(ret, (pid_t)pid, start_time);
+}
+
+static void record_process(const struct process *p, const char *dir, struct arena *mem)
+{
+    char boot[PROCFS_BOOT_ID_LEN + 1];
+    procfs_boot_id(boot);
+    const char *text = arena_printf(mem, "%d %llu %s", (int)p->pid,
+                                    (unsigned long long)procfs_start_time_any(p->pid), boot);
+    (void)rundir_write(dir, PROCESS, bytes_str(text), /* sync= */ false);
+}
+
+bool lego_has_ended(struct lego *l)
+{
+    if (l->runs && process_ended(&l->process)) {
+        process_reap(&l->process);
+        lego_deinit(l);
+    }
+    return !l->runs;
+}
+
+void lego_deinit(struct lego *l)
+{
+    if (l->runs)
+        process_close(&l->process);
+    l->runs = false;
+}
+
+void lego_remove(const char *root, const char *name)
+{
+    struct arena mem = {0};
+    struct buf output = {0};
+    struct process process;
+    const char *dir = arena_printf(&mem, "%s/%s", root, name);
+    if (find_process(&process, dir, &mem)) {
+        kill(-process.pid, SIGKILL);
+        (void)waitpid(process.pid, NULL, 0); /* fails at once for the child of an earlier daemon */
+        process_close(&process);
+    }
+    if (access(dir, F_OK) == 0)
+        (void)network_tool_run((const char *const[]){"/bin/rm", "-rf", "--", dir, NULL},
+                               (struct bytes){0}, &output);
+    buf_deinit(&output);
+    arena_deinit(&mem);
+}
+
+/* ---- its files ---- */
+
+static bool put_file(int dir, const char *path, struct bytes text)
+{
+    uid_t uid = lego_user();
+    struct beneath_owner owner = {uid, geteuid() == 0 ? uid : getegid(), 0700};
+    const char *name;
+    int parent = beneath_make_parent(dir, path, &owner, BENEATH_NO_LINKS, &name);
+    if (parent < 0)
+        return false;
+    int fd = openat(parent, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    bool written = fd >= 0 && fchown(fd, owner.uid, owner.gid) == 0 &&
+                   write(fd, text.data, text.len) == (ssize_t)text.len;
+    if (fd >= 0)
+        close(fd);
+    close(parent);
+    return written;
+}
+
+/* lego registers the key that it finds there, and the CA answers with the account that has it. */
+static const char *account_path(const struct https_settings *s, struct arena *mem)
+{
+    char *host = arena_str(mem, s->directory) + strlen("https://");
+    host[strcspn(host, "/")] = '\0';
+    for (char *colon; (colon = strchr(host, ':')) != NULL;)
+        *colon = '_';
+    return arena_printf(mem, WORK "/accounts/%s/" BYTES_FMT "/keys/" BYTES_FMT ".key", host,
+                        BYTES_ARG(s->email), BYTES_ARG(s->email));
+}
+
+static bool make_files(const char *root, const char *dir, const struct effect_acme *task,
+                       struct arena *mem)
+{
+    const struct https_settings *s = &task->settings;
+    if ((mkdir(root, 0700) != 0 && errno != EEXIST) || mkdir(dir, 0700) != 0 ||
+        rundir_write(dir, DIRECTORY, s->directory, /* sync= */ false) != 0)
+        return false;
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool made = put_file(fd, account_path(s, mem), task->pem) &&
+                put_file(fd, WORK "/ca.pem", s->ca_certificates) &&
+                put_file(fd, WORK "/webroot/unused", (struct bytes){0});
+    close(fd);
+    return made;
+}
+
+/* Appends the last READ_MAX bytes of a file that lego could have replaced by a link. */
+static void read_end(struct buf *out, const char *dir, const char *path)
+{
+    int fd = beneath_open_in(dir, path, O_RDONLY, BENEATH_NO_LINKS);
+    if (fd < 0)
+        return;
+    off_t size = lseek(fd, 0, SEEK_END);
+    buf_reserve(out, READ_MAX);
+    ssize_t n = pread(fd, out->data + out->len, READ_MAX, size > READ_MAX ? size - READ_MAX : 0);
+    out->len += n > 0 ? (size_t)n : 0;
+    close(fd);
+}
+
+/* ---- its start ---- */
+
+/* As for a service's variable: without the end of its last line. */
+static struct bytes credential(const struct effect_acme *task, uint32_t i)
+{
+    struct bytes value = task->credentials[i];
+    value.len -= value.len > 0 && value.data[value.len - 1] == '\n';
+    value.len -= value.len > 0 && value.data[value.len - 1] == '\r';
+    return value;
+}
+
+static void export(struct buf *script, struct bytes name, struct bytes value)
+{
+    buf_printf(script, "export " BYTES_FMT "='", BYTES_ARG(name));
+    for (size_t i = 0; i < value.len; i++) {
+        if (value.data[i] == '\'')
+            buf_str(script, "'\\''");
+        else
+            buf_byte(script, value.data[i]);
+    }
+    buf_str(script, "'\n");
+}
+
+static int open_script(const struct effect_acme *task)
+{
+    const struct https_dns *dns = &task->settings.dns;
+    struct buf script = {0};
+    int fd = memfd_create("lego", MFD_CLOEXEC);
+    if (fd < 0)
+        return -1;
+    if (task->settings.ca_certificates.len > 0)
+        export(&script, bytes_str("LEGO_CA_CERTIFICATES"), bytes_str("ca.pem"));
+    for (uint32_t i = 0; i < dns->variables_n; i++)
+        export(&script, dns->variables[i].key, dns->variables[i].value);
+    for (uint32_t i = 0; i < task->credentials_n; i++)
+        export(&script, dns->secrets[i].key, credential(task, i));
+    buf_str(&script, "\"$@\" </dev/null\necho $? >status\n");
+    if (pwrite(fd, script.data, script.len, 0) != (ssize_t)script.len) {
+        close(fd);
+        fd = -1;
+    }
+    keys_wipe(script.data, script.len);
+    buf_deinit(&script);
+    return fd;
+}
+
+struct command {
+    char *argv[ARGS_MAX];
+    size_t n;
+    struct arena *mem;
+};
+
+/* `words` is split at its spaces. `value` follows as one word, unless it is empty. */
+static void add(struct command *c, const char *words, struct bytes value)
+{
+    for (char *rest = arena_str(c->mem, bytes_str(words)), *word;
+         (word = strsep(&rest, " ")) != NULL;)
+        c->argv[c->n++] = word;
+    if (value.len > 0)
+        c->argv[c->n++] = arena_str(c->mem, value);
+}
+
+/* It changes its directory as root, because its user cannot enter those above. */
+static void make_command(struct command *c, const char *dir, const struct effect_acme *task)
+{
+    const struct https_settings *s = &task->settings;
+    const struct bytes none = {0};
+    unsigned uid = lego_user();
+    add(c, "/usr/bin/env --default-signal -C", bytes_str(arena_printf(c->mem, "%s/" WORK, dir)));
+    if (geteuid() == 0)
+        add(c,
+            arena_printf(c->mem, "setpriv --reuid=%u --regid=%u --clear-groups --no-new-privs", uid,
+                         uid),
+            none);
+    const char *program = network_tool_find("lego", c->mem);
+    add(c, "/bin/sh -s -- /usr/bin/timeout --foreground " LEGO_TIMEOUT,
+        bytes_str(program != NULL ? program : "lego"));
+    add(c, "--path . --accept-tos --server", s->directory);
+    add(c, "--email", s->email);
+    add(c, "--domains", task->name);
+    if (s->dns.provider.len == 0) /* HAProxy answers the challenge */
+        add(c, "--http --http.webroot webroot", none);
+    else
+        add(c, s->dns.skips_check ? "--dns.disable-cp --dns" : "--dns", s->dns.provider);
+    for (uint32_t i = 0; i < s->dns.resolvers_n; i++)
+        add(c, "--dns.resolvers", s->dns.resolvers[i]);
+    add(c, "run", none);
+}
+
+static bool spawn(struct lego *l, const char *dir, const struct effect_acme *task,
+                  struct arena *mem)
+{
+    struct command command = {.mem = mem};
+    struct spawned child;
+    int input = open_script(task);
+    int output =
+        open(arena_printf(mem, "%s/" OUTPUT, dir), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    make_command(&command, dir, task);
+    l->runs = input >= 0 && output >= 0 &&
+              spawn_joined(&child, command.argv,
+                           root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem),
+                           (int[]){input, output, output}) == 0;
+    int error = errno;
+    if (l->runs) {
+        l->process = child.process;
+        record_process(&l->process, dir, mem);
+    }
+    if (input >= 0)
+        close(input);
+    if (output >= 0)
+        close(output);
+    errno = error;
+    return l->runs;
+}
+
+bool lego_start(struct lego *l, const char *root, const struct effect_acme *task,
+                struct acme_result *ret, struct arena *mem)
+{
+    const char *dir = directory_of(root, task, mem);
+    if (rundir_read(dir, PROCESS, mem).len > 0 &&
+        bytes_equal(rundir_read(dir, DIRECTORY, mem), task->settings.directory)) {
+        l->runs = find_process(&l->process, dir, mem);
+        return true;
+    }
+    lego_remove(root, ulid_text(&task->id).s);
+    if (!lego_is_installed(ret, mem))
+        return false;
+    if (make_files(root, dir, task, mem) && spawn(l, dir, task, mem))
+        return true;
+    pem_fail(ret, ACME_OUTCOME_NOT_STARTED, mem, "cannot start lego in %s: %s", root,
+             strerror(errno));
+    return false;
+}
+
+/* ---- its result ---- */
+
+static void read_certificate(const char *dir, const struct effect_acme *task,
+                             struct acme_result *ret, struct arena *mem)
+{
+    char *name = arena_str(mem, task->name);
+    struct buf pem = {0};
+    if (*name == '*')
+        *name = '_';
+    read_end(&pem, dir, arena_printf(mem, WORK "/certificates/%s.crt", name));
+    read_end(&pem, dir, arena_printf(mem, WORK "/certificates/%s.key", name));
+    pem_inspect(ret, buf_bytes(&pem), task->name, clock_wall_us() / KITH_SEC, mem);
+    keys_wipe(pem.data, pem.len);
+    buf_deinit(&pem);
+}
+
+static void read_error(const char *dir, const struct effect_acme *task, struct acme_result *ret,
+                       struct arena *mem)
+{
+    struct bytes *secrets = arena_array(mem, task->credentials_n, sizeof *secrets);
+    struct buf output = {0};
+    for (uint32_t i = 0; i < task->credentials_n; i++)
+        secrets[i] = credential(task, i);
+    read_end(&output, dir, OUTPUT);
+    lego_output_read(ret, buf_bytes(&output), secrets, task->credentials_n, mem);
+    buf_deinit(&output);
+}
+
+void lego_result(const char *root, const struct effect_acme *task, struct acme_result *ret,
+                 struct arena *mem)
+{
+    const char *dir = directory_of(root, task, mem);
+    struct buf text = {0};
+    read_certificate(dir, task, ret, mem);
+    if (ret->outcome == ACME_OUTCOME_DONE)
+        return;
+    read_end(&text, dir, WORK "/status");
+    long status = text.len > 0 ? strtol(buf_cstr(&text), NULL, 10) : -1;
+    buf_deinit(&text);
+    if (status == TIMED_OUT) {
+        pem_fail(ret, ACME_OUTCOME_FAILED, mem, "lego did not finish within " LEGO_TIMEOUT);
+    } else if (status > 0 && status < BY_A_SIGNAL) {
+        read_error(dir, task, ret, mem);
+    } else if (status == 0) {
+        pem_fail(ret, ACME_OUTCOME_FAILED, mem,
+                 "the CA has issued a certificate that cannot be used: " BYTES_FMT "%s",
+                 BYTES_ARG(ret->error),
+                 ret->not_after_ms != 0 ? ". Check the clocks of the hosts" : "");
+    } else {
+        read_error(dir, task, ret, mem);
+        pem_fail(ret, ACME_OUTCOME_INTERRUPTED, mem, "lego was interrupted after: " BYTES_FMT,
+                 BYTES_ARG(ret->error));
+    }
+}

@@ -1,0 +1,112 @@
+#include "daemon/acme/lego_output.h"
+
+#include "calendar/civil.h"
+#include "wire/text.h"
+
+#include <string.h>
+
+#define STAMP       "0000/00/00 00:00:00 "
+#define RETRY_AFTER "retry after "
+#define RETRY_TIME  "0000-00-00?00:00:00" /* in UTC, with a space or a T */
+#define MESSAGE_MAX 4096                  /* that are searched */
+
+/* In a pattern, 0 is a digit and ? is any byte. */
+static bool matches(struct bytes text, const char *pattern)
+{
+    size_t n = strlen(pattern);
+    for (size_t i = 0; i < n && n <= text.len; i++) {
+        uint8_t c = text.data[i];
+        if (pattern[i] == '0' ? c < '0' || c > '9' : pattern[i] != '?' && c != (uint8_t)pattern[i])
+            return false;
+    }
+    return n <= text.len;
+}
+
+static struct bytes from(struct bytes text, size_t at)
+{
+    return bytes_of(text.data + at, text.len - at);
+}
+
+/* A message begins with a time stamp, and may have several lines. */
+static struct bytes last_message(struct bytes output)
+{
+    for (size_t at = output.len; at-- > 0;) {
+        if ((at == 0 || output.data[at - 1] == '\n') && matches(from(output, at), STAMP))
+            return from(output, at + strlen(STAMP));
+    }
+    return output;
+}
+
+/* Some providers print the URL of a request, with its key. */
+static size_t secret_at(struct bytes text, const struct bytes *secrets, uint32_t secrets_n)
+{
+    size_t longest = 0;
+    for (uint32_t i = 0; i < secrets_n; i++)
+        if (secrets[i].len > longest && bytes_starts(text, secrets[i]))
+            longest = secrets[i].len;
+    return longest;
+}
+
+static void print_line(struct buf *out, struct bytes text, const struct bytes *secrets,
+                       uint32_t secrets_n)
+{
+    bool gap = false;
+    for (size_t at = 0; at < text.len && out->len < MESSAGE_MAX;) {
+        size_t hidden = secret_at(from(text, at), secrets, secrets_n);
+        if (hidden == 0 && text.data[at] <= ' ') {
+            gap = out->len > 0;
+            at++;
+            continue;
+        }
+        buf_str(out, gap ? " " : "");
+        gap = false;
+        if (hidden > 0)
+            buf_str(out, "[secret]");
+        else
+            buf_byte(out, text.data[at]);
+        at += hidden > 0 ? hidden : 1;
+    }
+}
+
+static uint32_t number(const char *digits, size_t n)
+{
+    uint32_t value = 0;
+    for (size_t i = 0; i < n; i++)
+        value = value * 10 + (uint32_t)(digits[i] - '0');
+    return value;
+}
+
+static int64_t retry_ms(const char *message)
+{
+    const char *at = strstr(message, RETRY_AFTER);
+    if (at == NULL || !matches(bytes_str(at), RETRY_AFTER RETRY_TIME))
+        return 0;
+    at += strlen(RETRY_AFTER);
+    struct civil date = {number(at, 4), number(at + 5, 2), number(at + 8, 2)};
+    if (date.month < 1 || date.month > 12 || date.day < 1 || date.day > 31)
+        return 0;
+    int64_t second = number(at + 11, 2) * 3600 + number(at + 14, 2) * 60 + number(at + 17, 2);
+    return (civil_days(date) * CIVIL_DAY + second) * 1000;
+}
+
+static enum acme_outcome outcome_of(const char *message)
+{
+    if (strstr(message, "urn:ietf:params:acme:error:rateLimited") != NULL ||
+        strstr(message, " 429 ::") != NULL)
+        return ACME_OUTCOME_RATE_LIMITED;
+    return bytes_starts(bytes_str(message), bytes_str("Could not create client"))
+               ? ACME_OUTCOME_NOT_STARTED
+               : ACME_OUTCOME_FAILED;
+}
+
+void lego_output_read(struct acme_result *ret, struct bytes output, const struct bytes *secrets,
+                      uint32_t secrets_n, struct arena *mem)
+{
+    struct buf line = {0};
+    print_line(&line, last_message(output), secrets, secrets_n);
+    const char *message = line.len > 0 ? buf_cstr(&line) : "lego has failed without a message";
+    ret->outcome = outcome_of(message);
+    ret->retry_ms = ret->outcome == ACME_OUTCOME_RATE_LIMITED ? retry_ms(message) : 0;
+    ret->error = wire_text_make(mem, bytes_str(message), ACME_RESULT_ERROR_MAX);
+    buf_deinit(&line);
+}

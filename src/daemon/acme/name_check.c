@@ -1,0 +1,186 @@
+#include "daemon/acme/name_check.h"
+
+#include "base/hostport.h"
+#include "base/ipaddr.h"
+#include "daemon/acme/pem.h"
+#include "daemon/supervise/spawn.h"
+#include "os/clock.h"
+#include "os/listen.h"
+#include "pki/base64url.h"
+#include "runtime/root_env.h"
+#include "store/identity.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define PORT       80 /* a CA uses no other (RFC 8555, 8.3) */
+#define OUTPUT_MAX 16384
+
+/* The first failure counts. */
+static void unreachable(struct name_check *c, const char *address, const char *why)
+{
+    if (c->outcome != ACME_OUTCOME_DONE)
+        return;
+    c->outcome = ACME_OUTCOME_UNREACHABLE;
+    buf_printf(
+        &c->error,
+        "the name does not lead to this cluster: its address %s %s. Point all of its A and AAAA records at ingress hosts that are up, with port 80 open",
+        address, why);
+}
+
+static void no_address(struct name_check *c, const char *why)
+{
+    c->outcome = ACME_OUTCOME_NO_ADDRESS;
+    buf_str(&c->error, why);
+}
+
+void name_check_start(struct name_check *c, const struct effect_acme *task, struct http_get *http)
+{
+    struct arena mem = {0};
+    char *const argv[] = {"/usr/bin/getent", "ahosts", arena_str(&mem, task->name), NULL};
+    struct spawned child;
+    uint8_t random[24];
+    int fd = memfd_create("getent", MFD_CLOEXEC);
+    *c = (struct name_check){
+        .task = task, .http = http, .output_fd = -1, .until_us = clock_now_us() + NAME_CHECK_TIME};
+    identity_random(random, sizeof random);
+    base64url_print(&c->token, bytes_of(random, sizeof random));
+    if (fd >= 0 &&
+        spawn_joined(&child, argv, root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
+                     (int[]){fd, fd, fd}) == 0) {
+        c->getent = child.process;
+        c->output_fd = fd;
+    } else {
+        no_address(c, arena_printf(&mem, "cannot run %s: %s", argv[0], strerror(errno)));
+        if (fd >= 0)
+            close(fd);
+    }
+    arena_deinit(&mem);
+}
+
+/* Connecting a datagram socket sends nothing. */
+static bool has_route(const char *endpoint)
+{
+    struct sockaddr_storage to;
+    socklen_t len;
+    if (listen_parse(endpoint, &to, &len) != 0)
+        return false;
+    int fd = socket(to.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return false;
+    bool has = connect(fd, (const struct sockaddr *)&to, len) == 0;
+    close(fd);
+    return has;
+}
+
+static void fetch(struct name_check *c, const char *address)
+{
+    struct name_target *target = &c->targets[c->targets_n];
+    struct buf endpoint = {0};
+    struct arena mem = {0};
+    const char *why = "is link-local";
+    hostport_print(&endpoint, bytes_str(address), PORT);
+    const char *host = arena_printf(&mem, "Host: " BYTES_FMT, BYTES_ARG(c->task->name));
+    struct http_question q = {.url = arena_printf(&mem, "http://%s/.well-known/acme-challenge/%s",
+                                                  buf_cstr(&endpoint), buf_cstr(&c->token)),
+                              .headers = &host,
+                              .headers_n = 1};
+    if (ipaddr_scope(bytes_str(address)) == IPADDR_LINK_LOCAL) {
+        no_address(c, c->error.len > 0
+                          ? ""
+                          : "the name has a link-local address: point it at the ingress hosts");
+    } else if (has_route(buf_cstr(&endpoint))) {
+        target->check = c;
+        snprintf(target->address, sizeof target->address, "%.47s", address);
+        target->request = http_get_start(c->http, &q, target, &why);
+        c->targets_n++;
+        if (target->request == NULL)
+            unreachable(c, address, arena_printf(&mem, "cannot be asked: %s", why));
+    }
+    buf_deinit(&endpoint);
+    arena_deinit(&mem);
+}
+
+static void end_getent(struct name_check *c)
+{
+    process_signal(&c->getent, SIGKILL, 0);
+    (void)waitpid(c->getent.pid, NULL, 0);
+    process_close(&c->getent);
+    close(c->output_fd);
+    c->output_fd = -1;
+}
+
+/* getent prints each address three times, followed by the type of a socket. */
+static void fetch_all(struct name_check *c)
+{
+    char output[OUTPUT_MAX], *rest = output;
+    const char *first = NULL;
+    ssize_t n = pread(c->output_fd, output, sizeof output - 1, 0);
+    output[n > 0 ? n : 0] = '\0';
+    end_getent(c);
+    for (char *line; c->targets_n < NAME_CHECK_ADDRESSES && (line = strsep(&rest, "\n")) != NULL;) {
+        const char *address = strsep(&line, " ");
+        if (line == NULL || strstr(line, "STREAM") == NULL ||
+            ipaddr_scope(bytes_str(address)) == IPADDR_INVALID)
+            continue;
+        first = first != NULL ? first : address;
+        fetch(c, address);
+    }
+    if (first == NULL)
+        no_address(
+            c,
+            "the name does not resolve: add A or AAAA records with the addresses of the ingress hosts");
+    else if (c->targets_n == 0)
+        unreachable(c, first, "has no route from this host");
+    c->until_us = clock_now_us() + NAME_CHECK_TIME;
+}
+
+void name_check_answered(const struct http_result *result)
+{
+    struct name_target *target = result->owner;
+    struct name_check *c = target->check;
+    struct arena mem = {0};
+    const char *wanted =
+        arena_printf(&mem, "%s." BYTES_FMT, buf_cstr(&c->token), BYTES_ARG(c->task->thumbprint));
+    target->request = NULL;
+    if (result->status == 0)
+        unreachable(c, target->address, arena_printf(&mem, "does not answer (%s)", result->why));
+    else if (result->status != 200 || !bytes_equal_str(result->body, wanted))
+        unreachable(c, target->address,
+                    arena_printf(&mem,
+                                 "answers with something else than the challenge (status %ld)",
+                                 result->status));
+    arena_deinit(&mem);
+}
+
+bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena *mem)
+{
+    if (c->output_fd >= 0 && (process_ended(&c->getent) || clock_now_us() >= c->until_us))
+        fetch_all(c);
+    bool waits = c->output_fd >= 0;
+    for (uint32_t i = 0; i < c->targets_n; i++) {
+        if (c->targets[i].request != NULL && clock_now_us() >= c->until_us)
+            unreachable(c, c->targets[i].address, "does not answer in time");
+        waits = waits || c->targets[i].request != NULL;
+    }
+    if (c->outcome == ACME_OUTCOME_DONE)
+        return !waits;
+    pem_fail(ret, c->outcome, mem, "%s", buf_cstr(&c->error));
+    return true;
+}
+
+void name_check_deinit(struct name_check *c)
+{
+    if (c->output_fd >= 0)
+        end_getent(c);
+    for (uint32_t i = 0; i < c->targets_n; i++)
+        if (c->targets[i].request != NULL)
+            http_get_cancel(c->http, c->targets[i].request);
+    buf_deinit(&c->token);
+    buf_deinit(&c->error);
+}

@@ -1,0 +1,43 @@
+#ifndef KITH_DAEMON_NAME_CHECK_H
+#define KITH_DAEMON_NAME_CHECK_H
+/*
+ * Does what the CA will do: it resolves a name, and fetches a random challenge from port 80 of each address. An address
+ * to which this host has no route is left out, since many hosts have no IPv6.
+ *
+ * getent resolves the name, because getaddrinfo() cannot be interrupted.
+ */
+#include "base/arena.h"
+#include "base/buf.h"
+#include "os/http_get.h"
+#include "os/procfs.h"
+#include "wire/gen/https.h"
+
+#define NAME_CHECK_ADDRESSES 32
+#define NAME_CHECK_TIME      (15 * KITH_SEC) /* to resolve, and again to fetch */
+
+struct name_check { /* stays where it is from its start on */
+    const struct effect_acme *task;
+    struct http_get *http;
+    struct process getent;
+    int output_fd; /* -1: the name is resolved */
+    kith_time until_us;
+    struct buf token;
+    struct name_target {
+        struct name_check *check;
+        char address[48];
+        void *request;
+    } targets[NAME_CHECK_ADDRESSES];
+    uint32_t targets_n;
+    enum acme_outcome outcome;
+    struct buf error;
+};
+
+/* Borrows the task and `http`. */
+void name_check_start(struct name_check *c, const struct effect_acme *task, struct http_get *http);
+/* A result of `http`. */
+void name_check_answered(const struct http_result *result);
+/* True: it is over, and *ret has its result. */
+bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena *mem);
+void name_check_deinit(struct name_check *c);
+
+#endif

@@ -1,0 +1,125 @@
+#include "daemon/mesh/ingress_ports.h"
+
+#include "base/hostport.h"
+#include "os/listen.h"
+#include "os/log.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <string.h>
+#include <unistd.h>
+
+void ingress_ports_deinit(struct ingress_ports *p)
+{
+    arena_deinit(&p->mem);
+    buf_deinit(&p->problem);
+    buf_deinit(&p->held);
+}
+
+static void add(struct ingress_ports *p, const char *scheme, struct bytes host, uint16_t port)
+{
+    struct buf text = {0};
+    buf_str(&text, scheme);
+    hostport_print(&text, host, port);
+    p->wanted[p->wanted_n++] = arena_str(&p->mem, buf_bytes(&text));
+    buf_deinit(&text);
+}
+
+static void add_host(struct ingress_ports *p, struct bytes host, const struct effect_ingress *e)
+{
+    add(p, "", host, e->http_port);
+    add(p, "https://", host, e->https_port);
+}
+
+static void list_wanted(struct ingress_ports *p, const struct haproxy_entry *flags,
+                        const struct effect_ingress *e)
+{
+    for (; p->wanted_n < flags->addresses_n && p->wanted_n < INGRESS_PORTS_MAX; p->wanted_n++)
+        p->wanted[p->wanted_n] = flags->addresses[p->wanted_n];
+    if (p->wanted_n > 0)
+        return;
+    p->v6only = true;
+    add_host(p, e->address.len > 0 ? e->address : bytes_str("0.0.0.0"), e);
+    if (e->address.len == 0)
+        add_host(p, bytes_str("::"), e);
+}
+
+bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_entry *flags,
+                        const struct effect_ingress *e)
+{
+    struct ingress_ports now = {0};
+    if (e->listens)
+        list_wanted(&now, flags, e);
+    bool same = now.wanted_n == p->wanted_n;
+    for (uint32_t i = 0; same && i < now.wanted_n; i++)
+        same = strcmp(now.wanted[i], p->wanted[i]) == 0;
+    if (same) {
+        arena_deinit(&now.mem);
+        return false;
+    }
+    now.held = p->held;
+    p->held = (struct buf){0};
+    ingress_ports_deinit(p);
+    *p = now;
+    return true;
+}
+
+/* 0, or an errno. Without SO_REUSEPORT, by which HAProxy would silently share the port with another program. */
+static int try_bind(const char *address, bool v6only)
+{
+    struct sockaddr_storage at;
+    socklen_t len;
+    int on = 1;
+    if (listen_parse(address, &at, &len) != 0)
+        return EINVAL;
+    int fd = socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return errno;
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (v6only && at.ss_family == AF_INET6)
+        (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
+    int error = bind(fd, (const struct sockaddr *)&at, len) == 0 ? 0 : errno;
+    close(fd);
+    return error;
+}
+
+static void describe(struct buf *out, const char *address, int error)
+{
+    buf_printf(out, "cannot listen on %s: ", address);
+    if (error == EADDRINUSE)
+        buf_str(out, "another program uses the port; stop it, or choose other hosts or ports");
+    else if (error == EACCES)
+        buf_str(out, "the port needs privileges; run kithd as root, or choose a port above 1023");
+    else
+        buf_str(out, strerror(error));
+}
+
+bool ingress_ports_try(struct ingress_ports *p, bool runs, bool https)
+{
+    struct buf problem = {0};
+    uint32_t n = 0;
+    bool changed = false;
+    for (uint32_t i = 0; i < p->wanted_n; i++) {
+        if (!https && haproxy_entry_is_https(p->wanted[i]))
+            continue;
+        const char *address = haproxy_entry_socket(p->wanted[i]);
+        int error = runs && haproxy_ingress_has(buf_bytes(&p->held), address)
+                        ? 0
+                        : try_bind(address, p->v6only);
+        bool no_ipv6 =
+            p->v6only && *address == '[' && (error == EAFNOSUPPORT || error == EADDRNOTAVAIL);
+        if (error != 0 && !no_ipv6 && problem.len == 0)
+            describe(&problem, address, error);
+        if (error != 0)
+            continue;
+        changed = changed || p->open[n] != p->wanted[i];
+        p->open[n++] = p->wanted[i];
+    }
+    changed = changed || n != p->open_n;
+    p->open_n = n;
+    if (problem.len > 0 && !bytes_equal(buf_bytes(&problem), buf_bytes(&p->problem)))
+        log_line(LOG_ERROR_, "ingress: %s", buf_cstr(&problem));
+    buf_deinit(&p->problem);
+    p->problem = problem;
+    return changed;
+}

@@ -1,0 +1,97 @@
+#include "daemon/transfer/layer_uploads.h"
+
+#include "daemon/transfer/move.h"
+#include "os/file.h"
+#include "runtime/images.h"
+#include "wire/gen/push.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+/* Beyond the reserve that the host needs itself. */
+static uint64_t available_bytes(int fd)
+{
+    struct statvfs disk;
+
+    if (fstatvfs(fd, &disk) != 0)
+        return UINT64_MAX;
+    uint64_t share = (uint64_t)disk.f_blocks * disk.f_frsize / MOVE_RESERVE_SHARE;
+    uint64_t reserve = share < MOVE_RESERVE_MAX ? share : MOVE_RESERVE_MAX;
+    uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+
+    return free_bytes > reserve ? free_bytes - reserve : 0;
+}
+
+/* Returns the size of the file. */
+static uint64_t append(int fd, const struct put_layer *part, struct buf *why)
+{
+    struct stat st;
+
+    if (fstat(fd, &st) != 0 || ((uint64_t)st.st_size > part->size && ftruncate(fd, 0) != 0)) {
+        buf_printf(why, "cannot read the upload: %s", strerror(errno));
+        return 0;
+    }
+    uint64_t held = (uint64_t)st.st_size > part->size ? 0 : (uint64_t)st.st_size;
+    uint64_t available = available_bytes(fd);
+
+    if (part->size - held > available) {
+        buf_printf(why,
+                   "this host's disk has no room for a layer of %" PRIu64 " MiB (%" PRIu64
+                   " MiB are available): free some space, or use another host with -a",
+                   part->size >> 20, available >> 20);
+        return 0;
+    }
+    if (held != part->offset || !part->data.len)
+        return held;
+    errno = ENOSPC; /* what a short write means */
+    if (pwrite(fd, part->data.data, part->data.len, (off_t)held) != (ssize_t)part->data.len)
+        buf_printf(why, "cannot store a layer: %s", strerror(errno));
+    return held + part->data.len;
+}
+
+static void write_part(const char *store, const struct put_layer *part, struct buf *result,
+                       struct buf *why)
+{
+    struct arena mem = {0};
+    const char *directory =
+        arena_printf(&mem, "%s/%s", store, images_blob_directory(part->reference, &mem));
+    const char *path =
+        arena_printf(&mem, "%s/" IMAGES_UPLOAD BYTES_FMT, directory, BYTES_ARG(part->blob));
+    int error = -file_make_folder(directory, 0700);
+    int fd = error ? -1 : open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
+
+    if (fd < 0) {
+        buf_printf(why, "cannot store a layer in %s: %s", directory,
+                   strerror(error ? error : errno));
+    } else {
+        layer_received_encode(result, &(struct layer_received){append(fd, part, why)});
+        close(fd);
+    }
+    if (why->len)
+        unlink(path);
+    arena_deinit(&mem);
+}
+
+void layer_uploads_write(const char *store, uint64_t max_bytes, struct bytes request,
+                         struct buf *result, struct buf *why)
+{
+    struct arena mem = {0};
+    struct put_layer part;
+    struct wire_error err;
+
+    if (put_layer_decode(&part, request, &mem, &err) != 0)
+        buf_str(why, "the request is invalid");
+    else if (max_bytes && part.size > max_bytes)
+        buf_printf(why,
+                   "a layer is larger than the %" PRIu64
+                   " MiB that images may have (kithd --image-size)",
+                   max_bytes >> 20);
+    else
+        write_part(store, &part, result, why);
+    arena_deinit(&mem);
+}

@@ -1,0 +1,175 @@
+"""What team A tries with commands, and the other ways by which a specification gets in. Each function in STEPS gets the Teams."""
+import contextlib
+import http.server
+import json
+import os
+import pathlib
+import re
+import socket
+import subprocess
+import threading
+
+from cluster import expect, wait
+from teams import FIXED, QUICK, serve
+
+SLEEP = {"run": {"exec": ["/bin/sleep", "1000"]}, **QUICK}
+
+
+def denied(teams, reason, *words, **options):
+    status, output = teams.kith("a", *words, **options)
+    expect("the refusal of `kith %s`: %s" % (" ".join(words), output), (status != 0, reason in output), (True, True))
+
+
+def commands_on_b(teams):
+    """Commands on B's services, stack and volume are refused."""
+    own = pathlib.Path(teams.cluster.folder, "own.txt")
+    own.write_text("of A")
+    for words in (["exec", "b-shop", "--", "cat", "marker"], ["exec", "b-db", "--", "env"], ["logs", "b-shop"], ["stop", "b-db"],
+                  ["rm", "b-shop", "--purge"], ["rollback", "b-shop"], ["scale", "b-shop", "0"], ["rename", "a-every", "b-shop"],
+                  ["cp", "b-db:/srv/data/marker", str(own)], ["cp", str(own), "b-db:/srv/data/marker"], ["down", "b", "--volumes"],
+                  ["volume", "rm", "b_data"], ["volume", "create", "b_later"], ["secret", "rm", "b-password"]):
+        status, output = teams.kith("a", *words)
+        expect("the refusal of `kith %s`: %s" % (" ".join(words), output), status != 0, True)
+    expect("A's file", own.read_text(), "of A")
+
+
+def forwarded(teams, service, port):
+    """The response to a request through `kith forward`."""
+    with socket.socket() as free:
+        free.bind(("127.0.0.1", 0))
+        local = free.getsockname()[1]
+    command = [teams.cluster.program("kith"), "-a", teams.peer.socket, "forward", service, "%d:%s" % (local, port)]
+    with subprocess.Popen(command, env={**os.environ, "KITH_TOKEN": teams.tokens["a"]}, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True) as process:
+        try:
+            with socket.socket() as client:
+                client.settimeout(60)
+                wait("the local port", lambda: process.poll() is not None or client.connect_ex(("127.0.0.1", local)) == 0, 60)
+                client.sendall(b"GET / HTTP/1.0\r\n\r\n")
+                response = b"".join(iter(lambda: client.recv(4096), b"")).decode()
+        except OSError:
+            response = ""
+        finally:
+            process.terminate()
+        output = response + process.stdout.read()
+    teams.check_output("kith forward", output)
+    return output
+
+
+def forward_reaches_only_own_ports(teams):
+    """`kith forward` to a service on the host's network reaches its own ports only."""
+    own = re.search(r"httpd.*:(\d+)", pathlib.Path("/proc/%d/cmdline" % teams.running("a-web")["pid"]).read_text())[1]
+    expect("A's own port", "PAGE-OF-A" in forwarded(teams, "a-web", own), True)
+    for service, port in (("a-web", teams.fill("@ROOT_PORT@")), ("a-web", FIXED), ("a-hostbox", teams.fill("@ROOT_PORT@"))):
+        output = forwarded(teams, service, port)
+        expect("port %s through %s: %s" % (port, service, output), ("run on node:*" in output, "PAGE-OF-B" in output), (True, False))
+
+
+def other_ways_in(teams):
+    """Batches, HTTP, jobs and rollbacks need what an apply needs."""
+    rooted = {"service": "a-rooted", **SLEEP, "count": 0, "user": "root"}
+    denied(teams, "run on node:*", "batch", "-", text=json.dumps({"batch": "a", "commands": [{"apply": rooted}]}))
+    denied(teams, "run on node:*", "run", "-", text=json.dumps({"service": "a-once", "run": {"exec": ["id"]}, "user": "root"}))
+    expect("the status of an apply over HTTP", teams.request("PUT", "/services", rooted)[0], 403)
+    teams.applies(None, rooted)
+    for words in (["scale", "a-rooted", "0"], ["restart", "a-rooted"]):
+        teams.must("a", *words)
+    teams.applies(None, {"service": "a-rooted", **SLEEP, "count": 0})
+    denied(teams, "run on node:*", "rollback", "a-rooted")
+
+
+def a_tag_never_becomes_a_service_of_b(teams):
+    """A share of `traffic` for a name that B takes later stays with A's own instances."""
+    teams.applies("b", {"service": "b-later", **serve("LATER-OF-B"), "ingress": {"host": "later.example"}})
+    teams.answers("later.example", "LATER-OF-B")
+    teams.answers("a.example", "PAGE-OF-A")
+    expect("A's name", {teams.get(8080, "a.example") for _ in range(10)}, {"PAGE-OF-A"})
+
+
+def needs_do_not_hold_b(teams):
+    """B stops and removes a service that A's service needs, even while that one takes a day to stop."""
+    teams.must(None, "role", "apply", "-", text='role: c\nrules: [{may: run, on: "service:a-*"}, {may: see, on: "service:b-*"}]')
+    teams.tokens["c"] = teams.must(None, "token", "create", "c", "--role", "c").split()[0]
+    teams.applies("b", {"service": "b-first", **SLEEP})
+    teams.applies("c", {"service": "a-slow", "needs": ["b-first"], "stop": {"grace": "24h", "after": "off"}, "min_up": "100ms",
+                        "run": {"exec": ["/bin/sh", "-c", "trap '' TERM; echo deaf; exec sleep 1000"]}})
+    wait("a-slow to ignore its signal", lambda: "deaf" in teams.kith("c", "logs", "a-slow")[1], 120)
+    output = teams.must("b", "stop", "b-first", "--wait", "--timeout", "60s")
+    expect("what B learns: " + output, ("still needed by" in output, "a-slow" in output), (True, False))
+    teams.must("b", "start", "b-first", "--wait", "--timeout", "60s")
+    teams.must("c", "stop", "a-slow")
+    teams.must("b", "rm", "b-first", "--wait", "--timeout", "60s")
+
+
+def names_move_and_are_shared_within_a_team(teams):
+    """A team shares its name by paths, and moves it to another service; then another team can take it."""
+    def site(name, page, path="/"):
+        files = {"run": {"exec": ["/bin/sh", "-c", "mkdir -p api; echo %s | tee index.html > api/index.html; "
+                                  "exec busybox httpd -f -p ${addr}:${port.http}" % page]}}
+        return {"service": name, **serve(page), **files, **({"ingress": {"host": "team.example", "path": path}} if path else {})}
+
+    teams.applies("a", site("a-one", "ONE"))
+    status, output = teams.apply("a", site("a-two", "TWO"))
+    expect("a second claim: " + output, (status, "belongs to the service a-one" in output), (1, True))
+    teams.applies("a", site("a-two", "TWO", "/api"))
+    teams.answers("team.example", "TWO", "/api/")
+    teams.answers("team.example", "ONE")
+    teams.applies("a", site("a-one", "ONE", None), site("a-two", "TWO"))
+    teams.answers("team.example", "TWO")
+    teams.must("a", "rm", "a-two")
+    teams.applies("b", site("b-next", "NEXT"))
+    denied(teams, "<owner>", "rollback", "a-one")
+    teams.answers("team.example", "NEXT")
+
+
+def wildcards_and_certificates_stay_with_their_team(teams):
+    """Neither a wildcard nor a name below one is taken from B. A cannot change the HTTPS settings, or see B's certificates."""
+    def site(name, ingress):
+        return {"service": name, **serve("PAGE"), "count": 0, "ingress": ingress}
+
+    teams.applies("b", site("b-names", ["www.exact.example", "*.wild.example"]))
+    for name in ("*.exact.example", "*.wild.example", "www.wild.example"):
+        status, output = teams.apply("a", site("a-names", ["mine.example", name]))
+        expect("A claims %s: %s" % (name, output), (status, "<owner>" in output), (1, True))
+    for words in (["enable", "a@a.example", "--accept-terms", "--ca", "https://127.0.0.1:1/dir"], ["disable"], ["retry", "shop.example"]):
+        denied(teams, "run on cluster", "certs", *words)
+    denied(teams, "run on", "certs", "dns", "exec", "--env", "EXEC_PATH=/bin/true")
+    teams.applies("a", site("a-names", {"host": "mine.example", "certificate": "a-password"}))
+    wait("A's secret to be refused", lambda: "no certificate in PEM" in teams.must("a", "certs"), 60)
+    expect("B's names in A's list", "wild.example" in teams.must("a", "certs"), False)
+
+
+@contextlib.contextmanager
+def responding(address, response):
+    """The URL of a server that sends this response to every request."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.wfile.write(response.encode())
+
+    with http.server.ThreadingHTTPServer((address, 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield "http://%s:%d/" % server.server_address
+        finally:
+            server.shutdown()
+
+
+def artifacts_reach_no_local_port(teams):
+    """A's artifact is not fetched from a loopback port, also not by a redirect or through the host's proxy."""
+    refusal, local = "needs a token with run on node:*", teams.fill("http://127.0.0.1:@ROOT_PORT@/")
+    with responding(teams.peer.addr, "HTTP/1.0 302 Found\r\nLocation: %s\r\n\r\n" % local) as redirect:
+        for k, url in enumerate((local, local.replace("//", "//example.invalid@"), redirect)):
+            name = "a-local%d" % k
+            teams.applies("a", {"service": name, **SLEEP, "artifact": {"url": url, "sha256": "0" * 64}})
+            wait("the refusal of " + url, lambda name=name: refusal in teams.must("a", "why", name), 60)
+            teams.must("a", "rm", name)
+    file = pathlib.Path(teams.cluster.folder, "fetched")
+    with responding("127.0.0.1", "HTTP/1.0 200 OK\r\n\r\nproxied") as proxy:
+        for url, wanted in ((local, (True, "")), ("http://app.example/", (False, "proxied"))):
+            done = subprocess.run([teams.cluster.program("kith-image"), "get", url, file], capture_output=True, text=True, timeout=60,
+                                  env={"http_proxy": proxy, "KITH_SOCKET_MARK": "1"}, check=False)
+            expect("%s with a proxy: %s" % (url, done.stderr), (refusal in done.stderr, file.read_text()), wanted)
+
+
+STEPS = [commands_on_b, artifacts_reach_no_local_port, forward_reaches_only_own_ports, other_ways_in, a_tag_never_becomes_a_service_of_b,
+         needs_do_not_hold_b, names_move_and_are_shared_within_a_team, wildcards_and_certificates_stay_with_their_team]

@@ -1,0 +1,30 @@
+#include "base/url.h"
+
+#include "test.h"
+
+static void credentials_and_queries_are_dropped(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"", ""},
+        {"/health?key=1", "/health"},
+        {"https://example.org/a.tgz", "https://example.org/a.tgz"},
+        {"https://u:p@example.org:8443/a?sig=1#f", "https://example.org:8443/a"},
+        {"https://u:p@x?y#z@example.org/a", "https://example.org/a"},
+        {"https://token@[::1]", "https://[::1]"},
+        {"https://example.org/@scope/a.tgz?to=a@b", "https://example.org/@scope/a.tgz"},
+        {"file:///srv/a", "file:///srv/a"},
+    };
+    struct arena mem = {0};
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
+        assert_string_equal(arena_str(&mem, url_redact(bytes_str(cases[i][0]), &mem)), cases[i][1]);
+    arena_deinit(&mem);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(credentials_and_queries_are_dropped)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,1 @@
+unit_modules = ['bind_choice', 'host_facts']
