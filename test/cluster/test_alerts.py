@@ -29,6 +29,7 @@ SENDMAIL = """#!/bin/sh
 { echo "args: $*"; cat; echo END; } >> %s
 """
 UNTIL_S = 60
+TAKEOVER_S = 50  # if the restarted host evaluates the rule: ALERTS_FIRST and JUDGE_SURE, with late ticks
 
 
 class Receiver(http.server.BaseHTTPRequestHandler):
@@ -111,7 +112,7 @@ def it_is_looked_after_and_over(cluster):
     wait("it is acknowledged", lambda: first.ask("alerts")[0]["state"] == "acknowledged", UNTIL_S)
     expect("by whom", first.ask("alerts")[0]["acknowledged_by"], "Ada")
     third.start()
-    wait("it is over", lambda: told_of("over") and len(mails(cluster)) > 1, UNTIL_S)
+    wait("it is over", lambda: told_of("over") and len(mails(cluster)) > 1, TAKEOVER_S + UNTIL_S)
     expect("what lasts", first.ask("alerts"), [])
     expect("what was", [a["state"] for a in first.ask("alerts", "--all")], ["over"])
     expect("begins", told_of("open"), [("gone", "h3")])
