@@ -304,7 +304,8 @@ static void take_alert(struct control *c, struct turn *t, const struct row *row)
 void control_changed(struct control *c, struct turn *t, const struct row *row,
                      const struct member *before)
 {
-    mesh_trust_row(&c->mesh_trust, row);
+    if (mesh_trust_row(&c->mesh_trust, row))
+        c->context.mesh_asked = c->context.dirty = true;
     sealing_row(&c->sealing, &c->context, t, row);
     storage_row(&c->storage, &c->context, t, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)

@@ -67,6 +67,8 @@ void control_mesh(struct control *c, struct turn *t, struct bytes status)
     mesh_told_take(&c->mesh, status, t);
     c->alerts.facts.mesh_out = mesh_told_works(&c->mesh) == MESH_TRUST_FAILS;
     c->alerts.facts.ingress_bad = c->mesh.status.certificates.len > 0;
+    mesh_trust_follow(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
+                      mesh_told_works(&c->mesh));
     control_hurry(c, t);
     if (mesh_addresses_hear(c->context.mesh, &c->mesh.status))
         c->context.dirty = true; /* somebody may wait for them */

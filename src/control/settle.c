@@ -19,6 +19,13 @@ static void settle_keys(struct control *c, struct turn *t)
         kith_time_min(c->context.keys_us, voting_resign(&c->store, &c->context, t));
 }
 
+static void settle_mesh(struct control *c, struct turn *t)
+{
+    mesh_use_look(&c->endpoints, &c->context, &c->locals, t->now_us);
+    mesh_trust_follow(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
+                      mesh_told_works(&c->mesh));
+}
+
 static void due(struct context *x, kith_time at_us)
 {
     x->deadline_us = kith_time_min(x->deadline_us, at_us);
@@ -60,7 +67,7 @@ static bool decide(struct control *c, struct turn *t)
         }
         due(x, c->storage.at_us);
         if (x->mesh_asked)
-            mesh_use_look(&c->endpoints, x, &c->locals, t->now_us);
+            settle_mesh(c, t);
         x->mesh_asked = false;
         due(x, c->locals.at_us);
         due(x, arrivals_settle(&c->arrivals, &c->locals, x, t));

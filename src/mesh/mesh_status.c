@@ -97,6 +97,7 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
         .certificates = wire_text_make(&mem, trouble->certificates, MESH_STATUS_CERTIFICATES_MAX),
         .https = trouble->certificates.len && trouble->https,
         .ingress = wire_text_make(&mem, trouble->ingress, MESH_STATUS_INGRESS_MAX),
+        .starting = trouble->starting,
     };
     struct mesh_service *s;
 

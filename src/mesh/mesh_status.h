@@ -13,6 +13,7 @@ struct mesh_trouble {
     struct bytes certificates; /* what is wrong with those for the outside; empty: nothing */
     bool https;                /* HAProxy has the former ones still */
     struct bytes ingress;      /* which port of the ingress cannot be opened; empty: none */
+    bool starting;             /* HAProxy does not run with the current configuration yet */
 };
 
 /* Encoded. */

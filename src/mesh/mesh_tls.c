@@ -35,11 +35,10 @@ static bool take(struct mesh_tls *t, const struct mesh_peer *p, const struct uli
     struct mesh_node *n = mesh_tls_node(t, &p->node);
 
     if (n && keys_equal(&n->identity, &p->identity) && keys_equal(&n->key, &p->authority.key)) {
-        bool changed = n->shut != p->authority.shut;
-
         n->seen = true;
-        n->shut = p->authority.shut;
-        return changed;
+        n->shut =
+            p->authority.shut; /* this needs a reload only if it has servers: see mesh_trust() */
+        return false;
     }
     if (!mesh_authority_check(&p->authority, &p->node, cluster, &p->identity))
         return false; /* what was known of it goes, too */

@@ -33,7 +33,7 @@ struct context {
     struct mesh_addresses *mesh; /* at which services are reached here */
     struct network *network;     /* this host's part in the private networks (network/network.h) */
     struct key32 bus;            /* bus_keys_derive(), of this ring's secret; zero: not known yet */
-    bool mesh_asked; /* something waits for one: whether the mesh is used is to be looked at now */
+    bool mesh_asked; /* the use of the mesh, and its authorities, are to be looked at now */
     struct rolebook rolebook;  /* who may do what */
     struct bearer_place place; /* what tokens say of this cluster */
     struct key32 place_ring;   /* the ring's secret that this was worked out of */

@@ -17,11 +17,12 @@ void mesh_trust_start(struct mesh_trust *m, const struct event_start *start)
     memcpy(m->identity.secret, start->sign_secret, sizeof(m->identity.secret));
 }
 
-void mesh_trust_row(struct mesh_trust *m, const struct row *row)
+bool mesh_trust_row(struct mesh_trust *m, const struct row *row)
 {
     if (row->table == TABLE_ID_MESH_AUTHORITY || row->table == TABLE_ID_ADMISSION ||
         row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
         m->changed = true;
+    return m->told && row->table == TABLE_ID_MESH_AUTHORITY;
 }
 
 /* ---- its own ---- */
@@ -97,7 +98,7 @@ static bool is_alone(const struct mesh_peer *all, uint32_t n, uint32_t k)
            (k + 1 == n || !ulid_equal(&all[k + 1].node, &all[k].node));
 }
 
-static void tell(const struct mesh_trust *m, const struct context *c, struct turn *t)
+static void tell(const struct mesh_trust *m, const struct context *c, struct turn *t, bool is_new)
 {
     struct effect effect = {.kind = EFFECT_MESH_TRUST};
     struct arena mem = {0};
@@ -112,31 +113,28 @@ static void tell(const struct mesh_trust *m, const struct context *c, struct tur
         if (!is_alone(all, n, k))
             continue;
         peers[kept] = all[k];
-        if (ulid_equal(&all[k].node, &c->self)) /* others are told once it works */
+        if (ulid_equal(&all[k].node, &c->self))
             peers[kept++].authority = m->own;
         else if (row &&
                  mesh_authority_row_decode(&peers[kept].authority, row->value, &mem, &err) == 0)
             kept++;
     }
-    effect.mesh_trust = (struct effect_mesh_trust){t->post->cluster,
-                                                   c->self,
-                                                   m->authority.seed,
-                                                   bytes_str(c->host.bind),
-                                                   hostaddr_here(&c->host),
-                                                   peers,
-                                                   kept};
+    effect.mesh_trust = (struct effect_mesh_trust){
+        .cluster = t->post->cluster,
+        .self = c->self,
+        .secret = m->authority.seed,
+        .bind = bytes_str(c->host.bind),
+        .here = hostaddr_here(&c->host),
+        .peers = peers,
+        .peers_n = kept,
+        .notice_ms = is_new && kept > 1 ? MESH_TRUST_NOTICE_MS : 0,
+    };
     effects_add(t->out, &effect);
     arena_deinit(&mem);
 }
 
-static void take_back(struct context *c, struct turn *t)
-{
-    if (state_get(t->state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&c->self)))
-        (void)context_delete(c, t, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&c->self), /* major= */ 0);
-}
-
-void mesh_trust_look(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
-                     enum mesh_trust_works works)
+void mesh_trust_follow(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                       enum mesh_trust_works works)
 {
     if (!m->keys || !used || members_feature(c->catalog.members) < FEATURE_MESH) {
         m->told = false;
@@ -144,14 +142,22 @@ void mesh_trust_look(struct mesh_trust *m, struct context *c, struct turn *t, bo
     }
     if (!m->known)
         derive(m, c, t);
-    m->failed = works == MESH_TRUST_FAILS ? m->failed + 1 : 0;
-    if (works == MESH_TRUST_WORKS || works == MESH_TRUST_SHUT)
-        say(m, c, t, works == MESH_TRUST_SHUT);
-    else if (m->failed == MESH_TRUST_PATIENCE)
-        take_back(c, t);
+    bool is_new = !state_get(t->state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&c->self));
+
+    if (works == MESH_TRUST_WORKS)
+        say(m, c, t, /* shut= */ false);
+    else if (works == MESH_TRUST_SHUT || is_new || m->failed >= MESH_TRUST_PATIENCE)
+        say(m, c, t, /* shut= */ true);
     if (m->told && !m->changed)
         return;
+    tell(m, c, t, is_new && !m->told);
     m->changed = false;
     m->told = true;
-    tell(m, c, t);
+}
+
+void mesh_trust_look(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                     enum mesh_trust_works works)
+{
+    m->failed = used && works == MESH_TRUST_FAILS ? m->failed + 1 : 0;
+    mesh_trust_follow(m, c, t, used, works);
 }

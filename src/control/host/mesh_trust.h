@@ -1,16 +1,21 @@
 #ifndef KITH_CONTROL_MESH_TRUST_H
 #define KITH_CONTROL_MESH_TRUST_H
 /*
- * Whose certificates count in the mesh: each member tells its authority in a row of its own (pki/mesh_authority.h)
- * once its mesh works, and the shell is told of those that were admitted and neither left nor were forgotten or
- * revoked. Whoever is dead may come back, and still counts.
+ * Whose certificates count in the mesh: each member tells its authority in a row of its own (pki/mesh_authority.h),
+ * and the shell is told of those that were admitted and neither left nor were forgotten or revoked. Whoever is dead
+ * may come back, and still counts.
+ *
+ * In TLS 1.3 a client learns that its certificate was refused only after it has sent the request, which then cannot be
+ * retried. So a host publishes its row MESH_TRUST_NOTICE_MS before its HAProxy first starts. The row says `shut` until
+ * that HAProxy accepts connections.
  *
  * Nothing is derived, written or told until this host uses the mesh, and never with --insecure.
  */
 #include "control/common/context.h"
 #include "pki/mesh_authority.h"
 
-#define MESH_TRUST_PATIENCE 5
+#define MESH_TRUST_PATIENCE  5
+#define MESH_TRUST_NOTICE_MS 1000
 
 struct mesh_trust { /* a zeroed one is valid: without keys */
     struct sign_pair identity;
@@ -27,19 +32,22 @@ struct mesh_trust { /* a zeroed one is valid: without keys */
 void mesh_trust_deinit(struct mesh_trust *m);
 void mesh_trust_start(struct mesh_trust *m, const struct event_start *start);
 
-/* A row changed; of others than these tables nothing is taken. */
-void mesh_trust_row(struct mesh_trust *m, const struct row *row);
+/* A row changed; of others than these tables nothing is taken. True: mesh_trust_follow() is due at once. */
+bool mesh_trust_row(struct mesh_trust *m, const struct row *row);
 
 enum mesh_trust_works {
-    MESH_TRUST_UNKNOWN,
+    MESH_TRUST_UNKNOWN, /* also while HAProxy starts */
     MESH_TRUST_WORKS,
     MESH_TRUST_SHUT, /* it does, but for others that would come in */
     MESH_TRUST_FAILS
 };
 
-/* Once a second. `used`: services are reached through the mesh from here, or are here. `works`: whether others reach
- * them. Where they did not MESH_TRUST_PATIENCE times in a row the row is taken back, and others speak to what is here
- * without certificates, as to a host without HAProxy. */
+/* Updates this host's row, and tells the shell of changes. `used`: services are reached through the mesh from here, or
+ * are here. `works`: whether others reach them. */
+void mesh_trust_follow(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
+                       enum mesh_trust_works works);
+/* The same, once a second. After MESH_TRUST_PATIENCE failures in a row this host's row says `shut`, and other hosts
+ * connect to its instances without TLS. */
 void mesh_trust_look(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                      enum mesh_trust_works works);
 

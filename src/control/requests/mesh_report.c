@@ -97,6 +97,8 @@ enum mesh_trust_works mesh_told_works(const struct mesh_told *m)
         return MESH_TRUST_UNKNOWN;
     if (m->status.problem.len)
         return MESH_TRUST_FAILS;
+    if (m->status.starting)
+        return MESH_TRUST_UNKNOWN;
     return m->status.entry.len ? MESH_TRUST_SHUT : MESH_TRUST_WORKS;
 }
 

@@ -44,7 +44,8 @@ struct mesh_actor {
     enum proxy_state state;
     struct buf
         former; /* the file of a former daemon, whose HAProxy runs; empty once it is read again */
-    kith_time held_us; /* and until then it is left alone while it has more than this one knows */
+    kith_time held_us;  /* and until then it is left alone while it has more than this one knows */
+    kith_time start_us; /* no load before: other hosts are learning this host's authority */
     kith_time loaded_us, load_took_us;
     struct reloads reloads;
     kith_time read_us;    /* lines are read then; 0: when there are some */
@@ -224,7 +225,8 @@ static void load(struct mesh_actor *a, kith_time now_us)
 
 static bool may_load(const struct mesh_actor *a, kith_time now_us)
 {
-    return proxy_may_load(a->proxy, now_us) && now_us >= a->loaded_us + 3 * a->load_took_us;
+    return proxy_may_load(a->proxy, now_us) && now_us >= a->start_us &&
+           now_us >= a->loaded_us + 3 * a->load_took_us;
 }
 
 static bool is_needed(const struct mesh_actor *a)
@@ -396,10 +398,17 @@ static void take_ingress(struct mesh_actor *a, const struct effect_ingress *e)
         a->mesh.renewed = true;
 }
 
+static void take_trust(struct mesh_actor *a, const struct effect_mesh_trust *e)
+{
+    mesh_trust(&a->mesh, e);
+    if (e->notice_ms > 0)
+        a->start_us = clock_now_us() + e->notice_ms * KITH_MS;
+}
+
 static void take_effect(struct mesh_actor *a, const struct effect *e)
 {
     if (e->kind == EFFECT_MESH_TRUST)
-        mesh_trust(&a->mesh, &e->mesh_trust);
+        take_trust(a, &e->mesh_trust);
     else if (e->kind == EFFECT_MESH_RELAY)
         a->mesh.renewed = mesh_relay_take(&a->mesh.relay, &e->mesh_relay) || a->mesh.renewed;
     else if (e->kind == EFFECT_CERTIFICATES)
@@ -417,6 +426,7 @@ static void report(struct mesh_actor *a, kith_time now_us)
     struct buf status = {0};
     struct mesh_trouble trouble = {.problem = proxy_problem(a->proxy),
                                    .goes_on = a->state != PROXY_OFF,
+                                   .starting = a->state != PROXY_UP,
                                    .certificates = buf_bytes(&a->papers.wrong),
                                    .https = a->https && a->state != PROXY_OFF,
                                    .ingress = a->ports.problem.len > 0
@@ -477,6 +487,8 @@ static kith_time deadline(const struct mesh_actor *a)
     kith_time at_us = kith_time_min(a->second_us, proxy_deadline(a->proxy));
     if (a->state == PROXY_OFF && a->held_us > clock_now_us())
         at_us = kith_time_min(at_us, a->held_us);
+    if (a->start_us > clock_now_us())
+        at_us = kith_time_min(at_us, a->start_us);
     if (a->read_us != 0)
         at_us = kith_time_min(at_us, a->read_us);
     return a->active ? kith_time_min(at_us, a->settled_us + STEERING_EVERY_MS * KITH_MS) : at_us;

@@ -127,6 +127,21 @@ static void a_host_that_is_shut_is_reached_as_it_is(void **state)
     assert_non_null(mesh_tls_node(&mesh.tls, &peers[1].node));
 }
 
+/* Every host that joins is shut at first. */
+static void a_host_without_servers_opens_without_a_reload(void **state)
+{
+    (void)state;
+    struct mesh_peer peers[] = {member(1), member(2)};
+
+    peers[1].authority.shut = true;
+    trust(peers, 2);
+    api_on((const uint8_t[]){1}, 1);
+    load();
+    peers[1].authority.shut = false;
+    trust(peers, 2);
+    assert_false(mesh.renewed);
+}
+
 static void without_keys_nothing_is_encrypted(void **state)
 {
     (void)state;
@@ -414,6 +429,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(only_hosts_that_are_believed_are_spoken_to_by_tls, end),
         cmocka_unit_test_teardown(a_host_that_is_shut_is_reached_as_it_is, end),
+        cmocka_unit_test_teardown(a_host_without_servers_opens_without_a_reload, end),
         cmocka_unit_test_teardown(without_keys_nothing_is_encrypted, end),
         cmocka_unit_test_teardown(the_file_is_written_anew_when_others_count, end),
         cmocka_unit_test_teardown(who_joins_is_believed_without_a_new_worker, end),

@@ -15,7 +15,8 @@ struct host { /* of a world */
 static struct world *world;
 static struct host hosts[3];
 static struct ulid believed[8];
-static uint32_t believed_n;
+static uint32_t believed_n, shut_n, notice_ms;
+static enum mesh_trust_works works; /* the mesh of all hosts */
 
 static void admit(const struct ulid *id, const struct sign_pair *pair, bool revoked)
 {
@@ -49,6 +50,7 @@ static int begin(void **state)
 {
     (void)state;
     world = world_new(3);
+    works = MESH_TRUST_WORKS;
     for (unsigned k = 0; k < 3; k++) {
         struct event_start start = {0};
 
@@ -70,8 +72,6 @@ static int end(void **state)
     return 0;
 }
 
-static bool fails; /* the mesh of all hosts */
-
 /* True: the shell was told anew, and the certificates of `believed` are good. */
 static bool look(unsigned k, bool used)
 {
@@ -80,17 +80,17 @@ static bool look(unsigned k, bool used)
     bool told = false;
 
     mesh_trust_look(&hosts[k].trust, &n->control->context, &t, used,
-                    fails  ? MESH_TRUST_FAILS
-                    : used ? MESH_TRUST_WORKS
-                           : MESH_TRUST_UNKNOWN);
+                    used ? works : MESH_TRUST_UNKNOWN);
     for (size_t i = 0; i < n->out.count; i++) {
         const struct effect_mesh_trust *e = &n->out.items[i].mesh_trust;
 
         if (n->out.items[i].kind != EFFECT_MESH_TRUST)
             continue;
         told = true;
-        believed_n = 0;
+        believed_n = shut_n = 0;
+        notice_ms = e->notice_ms;
         for (uint32_t p = 0; p < e->peers_n; p++) {
+            shut_n += e->peers[p].authority.shut;
             if (mesh_authority_check(&e->peers[p].authority, &e->peers[p].node, &e->cluster,
                                      &e->peers[p].identity))
                 believed[believed_n++] = e->peers[p].node;
@@ -138,21 +138,44 @@ static void test_members_are_believed_until_they_leave(void **state)
     assert_int_equal(count_believed(), 2);
 }
 
-/* Others would speak TLS to nobody. */
-static void test_a_host_whose_mesh_fails_takes_its_word_back(void **state)
+static void test_a_host_is_trusted_before_its_proxy_starts(void **state)
+{
+    (void)state;
+    look(0, /* used= */ true);
+    assert_int_equal(notice_ms, 0); /* it has no host to call */
+    works = MESH_TRUST_UNKNOWN;
+    look(1, /* used= */ true);
+    assert_int_equal(notice_ms, MESH_TRUST_NOTICE_MS);
+    assert_int_equal(count_believed(), 2);
+    assert_int_equal(shut_n, 1);
+    works = MESH_TRUST_WORKS;
+    look(1, /* used= */ true);
+    assert_int_equal(count_believed(), 2);
+    assert_int_equal(shut_n, 0);
+
+    look(1, /* used= */ false);
+    works = MESH_TRUST_UNKNOWN;
+    assert_true(look(1, /* used= */ true));
+    assert_int_equal(notice_ms, 0); /* the other hosts still have its row */
+}
+
+/* Others would speak TLS to nobody. It stays trusted, because a former HAProxy may still call them. */
+static void test_a_host_whose_mesh_fails_is_shut(void **state)
 {
     (void)state;
     all_say();
-    fails = true;
+    works = MESH_TRUST_FAILS;
     for (unsigned k = 1; k < MESH_TRUST_PATIENCE; k++)
         look(2, /* used= */ true);
     assert_int_equal(count_believed(), 3);
+    assert_int_equal(shut_n, 0);
     look(2, /* used= */ true);
-    fails = false;
-    world_run(world, 2 * KITH_SEC);
-    assert_int_equal(count_believed(), 2);
+    works = MESH_TRUST_WORKS;
+    assert_int_equal(count_believed(), 3);
+    assert_int_equal(shut_n, 1);
     look(2, /* used= */ true);
     assert_int_equal(count_believed(), 3);
+    assert_int_equal(shut_n, 0);
 }
 
 static void test_a_revoked_key_counts_no_more(void **state)
@@ -193,8 +216,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_nothing_is_said_where_the_mesh_is_not_used, begin,
                                         end),
         cmocka_unit_test_setup_teardown(test_members_are_believed_until_they_leave, begin, end),
-        cmocka_unit_test_setup_teardown(test_a_host_whose_mesh_fails_takes_its_word_back, begin,
-                                        end),
+        cmocka_unit_test_setup_teardown(test_a_host_is_trusted_before_its_proxy_starts, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_host_whose_mesh_fails_is_shut, begin, end),
         cmocka_unit_test_setup_teardown(test_a_revoked_key_counts_no_more, begin, end),
         cmocka_unit_test_setup_teardown(test_nobody_takes_anothers_place, begin, end),
         cmocka_unit_test_setup_teardown(test_a_row_of_a_member_that_was_not_admitted_is_left_out,
