@@ -342,7 +342,7 @@ def who_fails_is_left_out(lab):
 
     def is_out():
         statuses.update(get(at, "POST")[0] for _ in range(10))
-        return [e["instance"] for e in lab.mesh("web")["endpoints"] if e["out_ms"]]
+        return [e["instance"] for e in lab.mesh("web")["endpoints"] if e["out_ms"] and not e["weight"]]
 
     try:
         expect("who is out", wait("it is said to be out", is_out, 20), [bad])
