@@ -1,16 +1,14 @@
 """Three hosts with an ingress, seen from a machine outside, for tests and benchmarks of deploys and floating addresses."""
 import contextlib
 import http.client
-import os
 import pathlib
-import shutil
 import threading
 import time
 from typing import Any
 
 from cluster import Peer
 from networked import NetworkedCluster, inside, run_in
-from proxied import debian_haproxy
+from proxied import provide_haproxy
 
 # Exits at once on SIGTERM, with whatever is in flight.
 APPLICATION = r"""
@@ -44,7 +42,7 @@ http.server.ThreadingHTTPServer((sys.argv[1], int(sys.argv[2])), Web).serve_fore
 class IngressLab(NetworkedCluster):
     def __init__(self) -> None:
         super().__init__(3)
-        os.environ["PATH"] = os.path.dirname(shutil.copy(debian_haproxy(), self.folder)) + ":" + os.environ["PATH"]
+        provide_haproxy(self.folder)
         self.application = pathlib.Path(self.folder, "application.py")
         self.application.write_text(APPLICATION, encoding="utf-8")
 

@@ -18,6 +18,12 @@ def debian_haproxy() -> str:
     return fetched(["haproxy"], "usr/sbin/haproxy")
 
 
+def provide_haproxy(directory: str) -> str:
+    """Copies Debian's into a cluster's directory, for the daemons that start from now on."""
+    os.environ["PATH"] = directory + ":" + os.environ["PATH"]
+    return str(shutil.copy(debian_haproxy(), directory))
+
+
 def newest_haproxy() -> str:
     """The program that KITH_HAPROXY_NEW names."""
     path = os.environ.get("KITH_HAPROXY_NEW", "")

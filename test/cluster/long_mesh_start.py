@@ -2,20 +2,18 @@
 """The first start of the mesh on a host."""
 import os
 import pathlib
-import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Skipped, expect, finish, story, wait  # noqa: E402
+from cluster import expect, finish, story, wait  # noqa: E402
 from ingress_lab import IngressLab, Repeated  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
+from proxied import debian_haproxy  # noqa: E402
 
 
 def a_slow_start_is_awaited():
     """kithd reports the delay, and does not kill an HAProxy that is still starting."""
-    haproxy = shutil.which("haproxy")
-    if not haproxy:
-        raise Skipped("no haproxy here")
+    haproxy = debian_haproxy()
     with NetworkedCluster(1) as cluster:
         peer, slow, starts = cluster.peers[0], pathlib.Path(cluster.folder, "haproxy"), pathlib.Path(cluster.folder, "starts")
         slow.write_text('#!/bin/sh\necho >>%s\nsleep 30\nexec %s "$@"\n' % (starts, haproxy))

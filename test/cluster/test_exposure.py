@@ -12,6 +12,7 @@ import types
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from api_client import kith_as, owner_token, request  # noqa: E402
 from cluster import Cluster, Skipped, expect, finish, on, story, wait  # noqa: E402
+from proxied import provide_haproxy  # noqa: E402
 from nats import monitor_url  # noqa: E402
 
 NET = "127.8.71"
@@ -138,8 +139,6 @@ def the_monitor_of_the_bus_is_below_a_secret_path(cluster):
 
 def the_sockets_of_haproxy_are_its_own(cluster):
     peer = cluster.peers[0]
-    if not shutil.which("haproxy"):
-        raise Skipped("no haproxy")
     spec = {"service": "meshed", "run": SLEEPS, "ports": {"http": "auto"}, "mesh": "http", "place": ON_H1}
     expect("applied", kith_as(peer, None, "apply", "-", text=json.dumps(spec)).returncode, 0)
 
@@ -153,6 +152,7 @@ def the_sockets_of_haproxy_are_its_own(cluster):
 
 def main():
     with Cluster(2, net=NET) as cluster:
+        provide_haproxy(cluster.folder)
         cluster.peers[0].start("--tag", "role=first", "--check-scripts", *(["--messages"] if shutil.which("nats-server") else []))
         cluster.peers[1].start()
         cluster.wait_alive(60)

@@ -15,6 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster, run_in, socket_in  # noqa: E402
+from proxied import provide_haproxy  # noqa: E402
 
 RESOLVER = "10.75.0.53"
 
@@ -267,8 +268,6 @@ def none_and_service(cluster):
 
 def mesh_and_ingress(cluster):
     """The mesh and the ingress lead to a private service, and only its own networks use its mesh address."""
-    if not shutil.which("haproxy"):
-        raise Skipped("no haproxy here")
     caller = ('service: %s\nrun: {image: "%s", exec: [sleep, "1000"]}\nstop: {grace: 100ms}\nwants: [api]\nenv: {API: "${mesh.api}"}\n'
               "place: {require: {at: h1}}\nnetwork: {networks: [%s]}\n---\n")
     keys = "ports: {http: 80}\ncheck: {http: /ok}\nmesh: http\ningress: {host: %s}\n" % cluster.address(3)
@@ -429,6 +428,7 @@ def nothing_stays(cluster):
 
 def main():
     with NetworkedCluster(3) as cluster:
+        provide_haproxy(cluster.folder)
         cluster.before = [kernel_state(cluster, p) for p in cluster.peers]
         for peer in cluster.peers:
             install(cluster, peer)

@@ -22,6 +22,7 @@ import pushed_images  # noqa: E402
 import service_keys  # noqa: E402
 from cluster import ROOT, Cluster, expect, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, inside  # noqa: E402
+from proxied import provide_haproxy  # noqa: E402
 from teams import INGRESS, NAMES_OF_B, PEEK, QUICK, Teams  # noqa: E402
 
 
@@ -176,8 +177,9 @@ def main():
             teams.check_b()
         return run
 
-    images.need("haproxy", "busybox")
+    images.need("busybox")
     with NetworkedCluster(1) as cluster:
+        provide_haproxy(cluster.folder)
         cluster.start("--ingress", "%s:%d" % (cluster.address(1), INGRESS)).wait_alive(60)
         with inside(cluster.host(cluster.peers[0])), contextlib.closing(Teams(cluster)) as teams:
             return story(every_field_has_a_case, every_compose_key_has_a_case, *map(checked, STEPS))
