@@ -902,6 +902,149 @@ paths:
       security:
       - token: []
       - consul: []
+  /backups:
+    get:
+      operationId: backups
+      tags: [services]
+      summary: The state of the backups of each slot.
+      parameters:
+      - {name: service, in: query, description: Only this service., schema: {type: string}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    service: {type: string}
+                    slot: {type: string}
+                    host: {type: string}
+                    state: {type: string, enum: [pending, ok, running, restoring, failed, overdue, unavailable, 'off']}
+                    age_ms: {type: [integer, 'null']}
+                    saved: {type: [string, 'null'], format: date-time}
+                    next: {type: [string, 'null'], format: date-time}
+                    snapshot: {type: string}
+                    paused_ms: {type: integer}
+                    parts: {type: array, items: {type: string}}
+                    repository: {type: string}
+                    message: {type: string}
+                    request: {type: [string, 'null'], description: the last request that its host has accepted}
+                    outcome: {type: [string, 'null'], description: 'pending, succeeded or failed'}
+                    result: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+  /backups/secrets:
+    post:
+      operationId: restoreSecrets
+      tags: [services]
+      summary: Set those secrets of a repository's newest backup that the cluster lacks.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                repository: {type: string}
+                password: {type: string, description: 'a secret; default: backup-password'}
+                credentials: {type: string, description: a secret}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /backups/{service}/snapshots:
+    parameters:
+    - {name: service, in: path, required: true, description: its full name, schema: {type: string}}
+    get:
+      operationId: snapshots
+      tags: [services]
+      summary: The snapshots in a service's repository.
+      parameters:
+      - {name: from, in: query, description: Those of this other service., schema: {type: string}}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: As asked for.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    id: {type: string}
+                    time: {type: [string, 'null'], format: date-time}
+                    slot: {type: string}
+                    parts: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
+  /backups/{service}/run:
+    parameters:
+    - {name: service, in: path, required: true, description: its full name, schema: {type: string}}
+    post:
+      operationId: startBackup
+      tags: [services]
+      summary: Back up a service now.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                slot: {type: string, description: 'default: all'}
+                force: {type: boolean, description: 'also if the repository has gone, or has other data'}
+      responses:
+        '202':
+          description: The host with the data was asked. GET /backups has the outcome, with this id under `request`.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /backups/{service}/restore:
+    parameters:
+    - {name: service, in: path, required: true, description: its full name, schema: {type: string}}
+    post:
+      operationId: restoreBackup
+      tags: [services]
+      summary: Replace a service's data with a backup.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                slot: {type: string, description: 'default: all'}
+                from: {type: string, description: the service whose backups are read}
+                snapshot: {type: string}
+                at_ms: {type: integer, description: 'the newest backup up to this time, in ms since 1970'}
+      responses:
+        '202':
+          description: The host with the data was asked. GET /backups has the outcome, with this id under `request`.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /jobs:
     get:
       operationId: jobs
@@ -4679,6 +4822,7 @@ components:
         state: {type: string, enum: [creating, ready, copying, stopping, stopped, starting, removing, unavailable]}
         target: {type: string, description: the host that it moves to}
         bytes: {type: integer, description: on disk when it was last measured}
+        backup: {type: [string, 'null'], format: date-time, description: the time of its last backup}
         services: {type: array, items: {type: string}, description: those that mount it}
         note: {type: string, description: why the last move or creation failed}
       required: [name, id, stack, host, state, target, bytes, services, note]

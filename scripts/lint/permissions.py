@@ -61,7 +61,7 @@ KEYS = {
     "ulimit_spec.name": "container.ulimits",
 }
 PREFIXES = {"service_spec": "", "mesh_spec": "", "container_spec": "container.", "network_spec": "network.", "mount_spec": "mounts.",
-            "volume_spec": "volumes."}
+            "volume_spec": "volumes.", "backup_spec": "backup."}
 
 
 def table(proto: str) -> str:

@@ -385,6 +385,8 @@ static enum authority_verb verb_of_rest(enum wire_kind kind)
 {
     switch (kind) {
     case WIRE_GET_LOGS:
+    case WIRE_GET_BACKUPS: /* it has the output of commands */
+    case WIRE_GET_SNAPSHOTS:
     case WIRE_GET_PLAN: /* it compares sealed values */
     case WIRE_GET_AUDIT:
     case WIRE_GET_AUDIT_HEADS:
@@ -395,6 +397,9 @@ static enum authority_verb verb_of_rest(enum wire_kind kind)
     case WIRE_PUSH_IMAGE:
     case WIRE_PUT_LAYER:
     case WIRE_UNTAG_IMAGE:
+    case WIRE_START_BACKUP:
+    case WIRE_RESTORE_BACKUP:
+    case WIRE_RESTORE_SECRETS:
         return AUTHORITY_APPLY;
     case WIRE_ENABLE_HTTPS:
     case WIRE_DISABLE_HTTPS:

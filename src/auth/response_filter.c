@@ -1,6 +1,7 @@
 #include "auth/response_filter.h"
 
 #include "wire/frame.h"
+#include "wire/gen/backup.h"
 #include "wire/gen/flag.h"
 #include "wire/gen/secret.h"
 #include "wire/wire.h"
@@ -27,6 +28,7 @@ static const struct mesh meshes[] = {
     MESH(JOB_LIST, job_list, jobs, job_info, service, SEE, SERVICE),
     MESH(PORT_LIST, port_list, ports, port_info, service, SEE, SERVICE),
     MESH(CERTIFICATE_LIST, certificate_list, certificates, certificate_info, service, SEE, SERVICE),
+    MESH(BACKUP_LIST, backup_list, backups, backup_info, service, READ, SERVICE),
     MESH(DATA_LIST, data_list, data, data_info, service, SEE, SERVICE),
     MESH(VOLUME_LIST, volume_list, volumes, volume_info, owner, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, nodes, node_info, name, SEE, SERVICE),

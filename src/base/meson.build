@@ -3,6 +3,7 @@ kith_base = static_library(
     'kith_base',
     files(
         'arena.c',
+        'backup_target.c',
         'blocks.c',
         'bracket.c',
         'buf.c',

@@ -102,6 +102,22 @@ programs += {'kith-image': {
     'deps': [kith_daemon_dep, kith_spec_dep, curl_header, jansson, sodium, zstd, version_dep],
     'install': get_option('libexecdir') / 'kith',
 }}
+programs += {'kith-backup': {
+    'sources': files(
+        'kith-backup/main.c',
+        '../backup/backup_job.c',
+        '../backup/backup_task.c',
+        '../backup/local_copy.c',
+        '../backup/pausing.c',
+        '../backup/restic.c',
+        '../backup/restoring.c',
+        '../backup/saving.c',
+        '../backup/secrets_file.c',
+        '../backup/subprocess.c',
+    ),
+    'deps': [kith_daemon_dep, kith_view_dep, jansson, sodium, version_dep],
+    'install': get_option('libexecdir') / 'kith',
+}}
 programs += {'kith-init': {
     'sources': files('kith-init/kith_init.c', 'kith-init/kith_init_call.c', 'kith-init/sealed_words.c'),
     'deps': [declare_dependency(link_args: '-static')],
@@ -217,6 +233,7 @@ kith_files = files(
     'kith/top.c',
     'kith/topic.c',
     'kith/verbs.c',
+    'kith/verbs_backups.c',
     'kith/verbs_bus.c',
     'kith/verbs_certs.c',
     'kith/verbs_context.c',

@@ -26,6 +26,7 @@
 #include "control/placement/rank.h"
 #include "control/placement/trial.h"
 #include "control/requests/audit_requests.h"
+#include "control/requests/backup_requests.h"
 #include "control/requests/request.h"
 #include "control/storage/volume_home.h"
 
@@ -211,6 +212,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     sessions_start(&c->store, x, t);
     control_keys_start(&c->store, t);
     adopt(&c->locals, x, t, start);
+    backup_runs_start(&c->storage.backups, &c->locals, x, t);
     watch_take_over(&c->watch, x, t, &x->self);
     look_at_mesh(
         c, t); /* before lookups are told: what HAProxy goes on with is to be steered at once */
@@ -469,6 +471,7 @@ void control_sample(struct control *c, struct turn *t)
     flag_reports_look(&c->flag_reports, &c->context, t);
     flag_trials_look(&c->context, t);
     look_at_disks(c, t);
+    backup_runs_look(&c->storage.backups, &c->locals, &c->context, t);
     app_token_sweep(&c->locals, &c->context, t);
     lost_tokens_look(c, t);
     subscriptions_doubt(&c->door.subscriptions);
@@ -480,6 +483,8 @@ void control_sample(struct control *c, struct turn *t)
 
 void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
+    if (backup_request_answered(&c->reads, &c->context, t, e))
+        return;
     arrivals_moved(&c->arrivals, &c->locals, &c->context, t, e);
     preflight_answered(&c->locals, &c->context, t, e);
     storage_answered(&c->storage, &c->context, t, e);

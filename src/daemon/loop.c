@@ -280,6 +280,7 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_MOVE_DATA:
     case EFFECT_BLOB:
     case EFFECT_IMAGES:
+    case EFFECT_DATA_BACKUP:
         transfer(l, e);
         break;
     case EFFECT_LOG:

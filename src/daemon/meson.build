@@ -80,6 +80,7 @@ kith_daemon_sources = files(
     'transfer/bypass.c',
     'transfer/flow.c',
     'transfer/folder.c',
+    'transfer/helper_tasks.c',
     'transfer/image_relay.c',
     'transfer/image_tasks.c',
     'transfer/layer_uploads.c',

@@ -172,10 +172,9 @@ static int compare_seen(const void *a, const void *b)
     return x->pid < y->pid ? -1 : x->pid > y->pid;
 }
 
-/* Marks the descendants of the caller. A parent may come behind its child: process ids begin again. */
-static void mark_descendants(struct seen *all, size_t count)
+/* Marks the descendants of `root`. A parent may come behind its child: process ids begin again. */
+static void mark_descendants(struct seen *all, size_t count, pid_t root)
 {
-    pid_t self = getpid();
     qsort(all, count, sizeof *all, compare_seen);
     for (bool more = true; more;) {
         more = false;
@@ -184,10 +183,46 @@ static void mark_descendants(struct seen *all, size_t count)
             if (all[i].descends)
                 continue;
             const struct seen *parent = bsearch(&key, all, count, sizeof *all, compare_seen);
-            all[i].descends = key.pid == self || (parent != NULL && parent->descends);
+            all[i].descends = key.pid == root || (parent != NULL && parent->descends);
             more = more || all[i].descends;
         }
     }
+}
+
+size_t procfs_descendants(pid_t root, struct procfs_process **ret)
+{
+    size_t count = 0, found = 0;
+    struct seen *all = look_at_all(&count);
+    *ret = mem_alloc((count + 1) * sizeof **ret);
+    if (all != NULL)
+        mark_descendants(all, count, root);
+    for (size_t i = 0; i < count; i++) {
+        if (!all[i].descends)
+            continue;
+        (*ret)[found].pid = all[i].pid;
+        (*ret)[found++].start_time = all[i].stat.start_time;
+    }
+    mem_free(all);
+    return found;
+}
+
+enum procfs_motion procfs_motion_of(pid_t pid)
+{
+    enum procfs_motion motion = PROCFS_STOPPED;
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
+    DIR *threads = opendir(path);
+    for (const struct dirent *e; threads != NULL && (e = readdir(threads)) != NULL;) {
+        struct stat_line s;
+        pid_t thread = (pid_t)strtol(e->d_name, NULL, 10);
+        if (thread <= 0 || !read_stat(thread, &s) || strchr("TtZX", s.state) != NULL)
+            continue;
+        if (motion != PROCFS_MOVING)
+            motion = s.state == 'D' ? PROCFS_IN_KERNEL : PROCFS_MOVING;
+    }
+    if (threads != NULL)
+        closedir(threads);
+    return motion;
 }
 
 int procfs_signal_descendants(int number, pid_t but_group)
@@ -196,7 +231,7 @@ int procfs_signal_descendants(int number, pid_t but_group)
     size_t count = 0;
     struct seen *all = look_at_all(&count);
     if (all != NULL)
-        mark_descendants(all, count);
+        mark_descendants(all, count, getpid());
     for (size_t i = 0; i < count; i++) {
         const struct seen *s = &all[i];
         if (s->descends && s->stat.state != 'Z' && (but_group == 0 || s->stat.group != but_group) &&

@@ -45,6 +45,22 @@ void process_reap(const struct process *p); /* if it is a child of the caller an
  */
 int procfs_signal_descendants(int number, pid_t but_group);
 
+struct procfs_process {
+    pid_t pid;
+    uint64_t start_time;
+};
+
+/* The descendants of a process, in order of pid. Returns how many; the caller frees *ret with mem_free(). */
+size_t procfs_descendants(pid_t root, struct procfs_process **ret);
+
+enum procfs_motion {
+    PROCFS_STOPPED,   /* each thread is stopped, or has ended */
+    PROCFS_IN_KERNEL, /* but for some that are in an uninterruptible sleep */
+    PROCFS_MOVING,
+};
+
+enum procfs_motion procfs_motion_of(pid_t pid);
+
 /*
  * Sends SIGKILL to all processes that belong to an instance: those in kith-run's session (0: not
  * known), and those in whose environment stands `marker` (NAME=VALUE). Never to the caller itself.

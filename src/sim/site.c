@@ -360,9 +360,10 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_EXEC:
     case EFFECT_LOOKUP: /* no applications there */
     case EFFECT_MESH_TRUST:
-    case EFFECT_DISCARD: /* simulated processes have no writable layer */
-    case EFFECT_IMAGES:  /* simulated services have no images */
-    case EFFECT_BLOB:    /* simulated clients upload none */
+    case EFFECT_DISCARD:     /* simulated processes have no writable layer */
+    case EFFECT_IMAGES:      /* simulated services have no images */
+    case EFFECT_DATA_BACKUP: /* nor backups */
+    case EFFECT_BLOB:        /* simulated clients upload none */
     case EFFECT_NETWORK:
     case EFFECT_MESH_RELAY:
     case EFFECT_INGRESS:

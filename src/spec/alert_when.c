@@ -56,6 +56,9 @@ static const struct {
     {"service/*/https_left", FIGURE_UNIT_MS},
     {"service/*/https_used", FIGURE_UNIT_PERCENT},
     {"service/*/shared_user", FIGURE_UNIT_COUNT},
+    {"service/*/backup_age", FIGURE_UNIT_MS},
+    {"service/*/backup_failed", FIGURE_UNIT_COUNT},
+    {"service/*/backup_overdue", FIGURE_UNIT_COUNT},
     {"service/*/growing", FIGURE_UNIT_COUNT},
     {"queue/*/waiting", FIGURE_UNIT_COUNT},
     {"queue/*/taken", FIGURE_UNIT_COUNT},
@@ -78,13 +81,14 @@ static const struct {
 
 /* The history does not have these: nobody knows what they are usually like. */
 static const char *const not_kept[] = {
-    "host/disk_full_in",         "kith/unstored",         "kith/clock_off",
-    "kith/certificate_left",     "kith/mesh_out",         "kith/ingress_certificate_bad",
-    "service/*/missing",         "service/*/healthy",     "service/*/wanted",
-    "service/*/trial_withdrawn", "member/*/gone",         "realm/*/behind",
-    "kith/audit_unwritten",      "member/*/audit_broken", "service/*/growing",
-    "kith/network_out",          "kith/ports_taken",      "kith/no_majority",
-    "service/*/https_left",      "service/*/https_used",  "service/*/shared_user"};
+    "host/disk_full_in",         "kith/unstored",           "kith/clock_off",
+    "kith/certificate_left",     "kith/mesh_out",           "kith/ingress_certificate_bad",
+    "service/*/missing",         "service/*/healthy",       "service/*/wanted",
+    "service/*/trial_withdrawn", "member/*/gone",           "realm/*/behind",
+    "kith/audit_unwritten",      "member/*/audit_broken",   "service/*/growing",
+    "kith/network_out",          "kith/ports_taken",        "kith/no_majority",
+    "service/*/https_left",      "service/*/https_used",    "service/*/shared_user",
+    "service/*/backup_age",      "service/*/backup_failed", "service/*/backup_overdue"};
 
 /* ---- words ---- */
 

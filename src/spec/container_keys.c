@@ -274,4 +274,6 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
     refuse_data_in(c, document, "liveness");
     refuse_data_in(c, document, "before_start");
     refuse_data_in(c, document, "before_stop");
+    if (yaml_get(document, "backup"))
+        refuse_data_in(c, yaml_get(document, "backup"), "before");
 }

@@ -6,6 +6,7 @@ kith_spec = static_library(
         'alert_file.c',
         'alert_when.c',
         'artifact_keys.c',
+    'backup_keys.c',
         'batch_file.c',
         'check_keys.c',
         'cdi_file.c',

@@ -296,11 +296,14 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     const struct yaml_node *run = yaml_get(document, "run");
     const struct yaml_node *before = yaml_get(document, "before_start"),
                            *after = yaml_get(document, "before_stop");
+    const struct yaml_node *backup = yaml_get(document, "backup"),
+                           *dump = backup ? yaml_get(backup, "before") : NULL;
 
     container_check(c, spec, document);
     check_program(c, run, "run");
     check_program(c, before, "before_start");
     check_program(c, after, "before_stop");
+    check_program(c, dump, "backup.before");
     check_env(c, document);
     secret_keys_check(c, document);
     check_check(c, spec, document, "check", &spec->check);
@@ -313,6 +316,7 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     check_texts(c, spec, run, "hosts");
     check_texts(c, spec, before, "exec");
     check_texts(c, spec, after, "exec");
+    check_texts(c, spec, dump, "exec");
     check_texts(c, spec, document, "env");
     check_files(c, spec, document);
     artifact_keys_check(c, spec, document);

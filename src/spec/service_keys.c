@@ -2,6 +2,7 @@
 
 #include "spec/abroad_keys.h"
 #include "spec/artifact_keys.h"
+#include "spec/backup_keys.h"
 #include "spec/check_keys.h"
 #include "spec/container_keys.h"
 #include "spec/container_settings.h"
@@ -384,6 +385,7 @@ static const struct schema_key service_keys[] = {
     {"secrets", "secrets: {PW: db-password}", SCHEMA_CUSTOM, .read = secret_keys_read,
      .max_items = SERVICE_SPEC_SECRETS_MAX_ITEMS},
     {"data", "data: state, data: cache, or data: {state: 1h}", SCHEMA_CUSTOM, .read = read_data},
+    {"backup", "backup: {to: /mnt/backups, every: 1h}", SCHEMA_CUSTOM, .read = backup_keys_read},
     {"on_change", "on_change: restart, signal or ignore", SCHEMA_CHOICE,
      FIELD(service_spec, on_change), .choices = changes},
     {"tags", "tags: [v1]", SCHEMA_TEXTS, LIST(service_spec, tags), .min = 1,

@@ -416,6 +416,29 @@ static void write_sla(struct buf *out, const struct sla_spec *s)
     end(&l);
 }
 
+static void write_backup(struct buf *out, const struct backup_spec *b)
+{
+    const struct backup_keep *k = &b->keep;
+
+    buf_str(out, "backup:\n  to: ");
+    yaml_write(out, b->to);
+    buf_str(out, "\n  every: ");
+    print_ms(out, b->every_ms);
+    buf_printf(out,
+               "\n  keep: {last: %u, hourly: %u, daily: %u, weekly: %u, monthly: %u, yearly: %u}\n",
+               k->last, k->hourly, k->daily, k->weekly, k->monthly, k->yearly);
+    write_hook(out, "  before", &b->before);
+    buf_str(out, "  pause: ");
+    print_ms_or_off(out, b->pause_ms ? b->pause_ms : UINT32_MAX);
+    buf_str(out, "\n  password: ");
+    yaml_write(out, b->password);
+    if (b->credentials.len) {
+        buf_str(out, "\n  credentials: ");
+        yaml_write(out, b->credentials);
+    }
+    buf_byte(out, '\n');
+}
+
 void service_write(struct buf *out, const struct service_spec *s)
 {
     stack_keys_write(out, s);
@@ -465,6 +488,8 @@ void service_write(struct buf *out, const struct service_spec *s)
     secret_keys_write(out, s);
     write_files(out, s);
     write_data(out, s);
+    if (s->backup)
+        write_backup(out, s->backup);
     if (s->on_change != ON_CHANGE_RESTART)
         buf_printf(out, "on_change: %s\n", s->on_change == ON_CHANGE_SIGNAL ? "signal" : "ignore");
     write_names(out, "tags", s->tags, s->tags_n);

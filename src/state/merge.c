@@ -81,6 +81,7 @@ static const struct table_law laws[] = {
     [TABLE_ID_LOGIN] = {&login_row_struct, RULE_MAJOR, false, 1, LOGIN_ROW_NAME_MAX},
     [TABLE_ID_APP_TOKEN] = {&token_row_struct, RULE_OWN, false, 48, 48},
     [TABLE_ID_BRIDGE_STATE] = {&bridge_state_row_struct, RULE_OWN, false, 17, 80},
+    [TABLE_ID_BACKUP] = {/* by key */ NULL, RULE_STAMP, false, 21, 33},
     [TABLE_ID_ALERT] = {/* by key */ NULL, RULE_STAMP, false, 1, STATE_KEY_MAX},
 };
 

@@ -4,6 +4,7 @@
 #include "view/access_fields.h"
 #include "view/alert_fields.h"
 #include "view/audit_fields.h"
+#include "view/backup_fields.h"
 #include "view/batch_fields.h"
 #include "view/bridge_fields.h"
 #include "view/flag_fields.h"
@@ -404,6 +405,8 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_DEPLOY_PLAN, .list = "steps", .columns = &plan_step_columns},
     {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
     {.kind = WIRE_VOLUME_LIST, .list = "volumes", .columns = &volume_columns},
+    {.kind = WIRE_BACKUP_LIST, .list = "backups", .columns = &backup_columns},
+    {.kind = WIRE_SNAPSHOT_LIST, .list = "snapshots", .columns = &snapshot_columns},
     {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},
     {.kind = WIRE_FLAG_LIST, .list = "flags", .columns = &flag_columns},
     {.kind = WIRE_PORT_LIST, .list = "ports", .columns = &port_columns},

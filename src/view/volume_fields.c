@@ -26,6 +26,7 @@ static const struct column volume_items[] = {
     {.name = "target", .title = "MOVES TO", .field = "target"},
     {.name = "bytes", .field = "bytes"},
     {.title = "SIZE", .as = COLUMN_MADE, .make = size},
+    {.name = "backup", .title = "LAST BACKUP", .field = "backup_ms", .as = COLUMN_TIME},
     {.name = "services", .title = "SERVICES", .field = "services"},
     {.name = "note", .title = "NOTE", .field = "note"},
 };

@@ -53,6 +53,7 @@ enum effect_kind {
     EFFECT_DISCARD, /* the instance `clean` has left this host: its writable layer is removed */
     EFFECT_BLOB,
     EFFECT_IMAGES,
+    EFFECT_DATA_BACKUP,
     EFFECT_MOVE_DATA, /* bring a service's data folder here: EVENT_DATA_MOVED answers */
     EFFECT_GATEWAY,   /* gateways of other clusters may connect, or no longer */
     EFFECT_EXIT, /* the daemon ends now; instances that still run are left running. Or it starts once more */
@@ -459,6 +460,13 @@ struct effect_images {
     struct bytes order;
 };
 
+/* A task of kith-backup. EVENT_DATA_MOVED answers. */
+struct effect_data_backup {
+    uint64_t number;        /* repeated in the answer */
+    struct bytes workspace; /* unless it is empty, a task with the same one is killed first */
+    struct bytes order;     /* a backup_order; empty: nothing is started */
+};
+
 struct effect_log {
     enum log_level level;
     struct bytes text;
@@ -504,6 +512,7 @@ struct effect {
         struct effect_move_data move_data;
         struct effect_blob blob;
         struct effect_images images;
+        struct effect_data_backup data_backup;
         struct effect_log log;
         struct effect_ring
             gateway; /* keys of this cluster's gateways; all zero: none is needed here */

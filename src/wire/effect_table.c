@@ -366,6 +366,13 @@ static const struct wire_field effect_images_fields[] = {
 };
 TABLE(effect_images);
 
+static const struct wire_field effect_data_backup_fields[] = {
+    TABLE_FIELD(effect_data_backup, 1, number, U64),
+    TABLE_FIELD(effect_data_backup, 2, workspace, BYTES),
+    TABLE_FIELD(effect_data_backup, 3, order, BYTES, .secret = true),
+};
+TABLE(effect_data_backup);
+
 static const struct wire_enum_value log_level_values[] = {
     {LOG_DEBUG_, "debug"},
     {LOG_INFO_, "info"},
@@ -438,6 +445,7 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_STREAM] = {"stream", &effect_stream_table},
     [EFFECT_BLOB] = {"blob", &effect_blob_table},
     [EFFECT_IMAGES] = {"images", &effect_images_table},
+    [EFFECT_DATA_BACKUP] = {"data-backup", &effect_data_backup_table},
     [EFFECT_MOVE_DATA] = {"move-data", &effect_move_data_table},
     [EFFECT_GATEWAY] = {"gateway", &effect_ring_table},
     [EFFECT_EXIT] = {"exit", &effect_exit_table},

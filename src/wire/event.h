@@ -252,7 +252,7 @@ struct event_data_moved {
     struct bytes why;    /* not empty: the folder is not here as it is there */
     struct ulid aside;   /* as in event_started */
     bool by_host;        /* a probe has failed for a reason that another host may not have */
-    struct bytes result; /* of EFFECT_IMAGES */
+    struct bytes result; /* of EFFECT_IMAGES and EFFECT_DATA_BACKUP */
 };
 
 struct event_sample {         /* since the last one; what cannot be found out is 0 */

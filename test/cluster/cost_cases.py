@@ -161,6 +161,7 @@ PARSERS = {
                       ("variants", 50, lambda n: '{"manifests": [{"digest": "$"}]}\f{"manifests": [%s]}' % items(n, '{"platform": {}}')),
                       ("variables", 50, lambda n: '[{"Config": "%%", "Layers": []}]\f{"os": "linux", "architecture": "amd64", '
                        '"config": {"Env": [%s]}}' % items(n, '"K@=v"'))]},
+    "backup": {WHOLE: BYTES + prefixed("sftp:", BYTES) + [("lines", 50, lambda n: "# a comment\nnas key\n" * n)]},
     "lego": {WHOLE: BYTES},
     "mesh": {WHOLE: BYTES},
     "nats": {WHOLE: [("frames", 50, lambda n: "MSG a 1 3\r\nabc\r\n" * n),
@@ -215,6 +216,7 @@ BODIES = [
      POST /api/v1/registry/collect, POST /api/v1/registry/migrate, POST /api/v1/conflicts/:/undo, POST /api/v1/alerts/:/ack,
      POST /api/v1/certs/retry, POST /api/v1/https, POST /api/v1/https/dns,
      POST /api/v1/ingress, POST /api/v1/images/prune,
+     POST /api/v1/backups/secrets, POST /api/v1/backups/:/run, POST /api/v1/backups/:/restore,
      POST /api/v1/silences, POST /api/v1/heals/on, POST /api/v1/heals/off, POST /api/v1/figures, POST /api/v1/backup, POST /api/v1/join,
      POST /api/v1/leave, POST /api/v1/voters/reset, PUT /v1/agent/reload, PUT /v1/agent/token/:, PUT /v1/agent/check/update/:,
      PUT /v1/agent/check/register, PUT /v1/agent/maintenance, PUT /v1/agent/service/maintenance/:, PUT /v1/catalog/deregister,

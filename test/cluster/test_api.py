@@ -768,6 +768,10 @@ def the_rest_of_the_document_was_asked(cluster):
     expect("no residency rules", get(peer, "/residency"), [])
     expect("a trusted proxy", call(peer, "POST", "/ingress", {"trusted_proxies": ["192.0.2.0/24"]})[0], 200)
     expect("the ingress", (get(peer, "/ingress"), peer.ask("ingress")["trusted_proxies"]), (peer.ask("ingress"), ["192.0.2.0/24"]))
+    expect("no backups", get(peer, "/backups"), [])
+    expect("a service without backups", [call(peer, method, "/backups/web/" + path)[0]
+                                         for method, path in (("GET", "snapshots"), ("POST", "run"), ("POST", "restore"))], [409] * 3)
+    expect("no repository", call(peer, "POST", "/backups/secrets", {"repository": "backups"})[0], 409)
     expect("no images", get(peer, "/images"), [])
     expect("a prune", call(peer, "POST", "/images/prune")[0], 200)
     expect("no certificates", get(peer, "/certs"), [])

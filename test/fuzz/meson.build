@@ -30,3 +30,4 @@ fuzz_targets += {'image': [kith_runtime_dep, kith_os_dep, kith_wire_dep, jansson
 fuzz_targets += {'rules': [kith_bus_rules_dep], 'rule_run': [kith_bus_rules_dep]}
 fuzz_targets += {'compose': [kith_compose_dep]}
 fuzz_targets += {'network': [kith_network_dep, kith_runtime_dep]}
+fuzz_targets += {'backup': [kith_view_dep, sodium, declare_dependency(sources: files('../../src/backup/secrets_file.c'))]}

@@ -26,6 +26,7 @@ kith_api_v1_sources = files(
     'stacks.c',
     'targets.c',
     'verbs.c',
+    'backups.c',
     'volumes.c',
     '../../image/image_inspect.c',
 )

@@ -77,6 +77,13 @@ void native_drop_issuer(struct exchange *x);
 void native_ways_in(struct exchange *x);
 void native_login(struct exchange *x);
 
+/* Backups of data: backups.c. */
+void native_backups(struct exchange *x);   /* `service` */
+void native_snapshots(struct exchange *x); /* `from` */
+void native_start_backup(struct exchange *x);
+void native_restore_backup(struct exchange *x);
+void native_restore_secrets(struct exchange *x);
+
 /* Named volumes: volumes.c. */
 void native_volumes(struct exchange *x); /* `stack` */
 void native_volume(struct exchange *x);

@@ -243,9 +243,14 @@ static const struct {
     enum wire_kind kind;
     struct native_key key;
 } keys[] = {
-    {WIRE_INSTANCES, {.first = "id"}},     {WIRE_COMMANDS, {.first = "id", .newest = true}},
-    {WIRE_CONFLICT_LIST, {.first = "id"}}, {WIRE_CHECK_RESULTS, {.first = "instance"}},
-    {WIRE_RTTS, {.first = "to"}},          {WIRE_REGISTERED_ENDPOINTS, {.first = "name"}},
+    {WIRE_INSTANCES, {.first = "id"}},
+    {WIRE_COMMANDS, {.first = "id", .newest = true}},
+    {WIRE_CONFLICT_LIST, {.first = "id"}},
+    {WIRE_CHECK_RESULTS, {.first = "instance"}},
+    {WIRE_RTTS, {.first = "to"}},
+    {WIRE_REGISTERED_ENDPOINTS, {.first = "name"}},
+    {WIRE_BACKUP_LIST, {.first = "service", .second = "slot"}},
+    {WIRE_SNAPSHOT_LIST, {.first = "time", .second = "id"}},
 };
 
 void native_list(struct exchange *x, enum wire_kind kind, struct bytes payload)

@@ -40,6 +40,8 @@ const struct verb_group verb_groups[] = {
     {"Data",
      {"volumes", "volume create", "volume import", "volume move", "volume rm", "cp", "data", "move",
       "rebalance", "backup"}},
+    {"Backups of data",
+     {"backups", "backups init", "backups ls", "backups run", "restore", "backups secrets"}},
     {"Messages, keys and locks",
      {"publish", "subscribe", "messages", "messages grow", "messages join", "messages pass",
       "messages watch", "messages bridge", "send", "receive", "queue", "queue new", "queue rm",

@@ -75,6 +75,13 @@ void beside_resolve(struct service_file *file, const char *path, struct arena *m
         resolve(&s->check.argv, s->check.argv_n, 0, folder, mem);
         resolve(&s->before_start.argv, s->before_start.argv_n, 0, folder, mem);
         resolve(&s->before_stop.argv, s->before_stop.argv_n, 0, folder, mem);
+        if (s->backup) {
+            struct backup_spec *backup = arena_alloc(mem, sizeof(*backup));
+
+            *backup = *s->backup;
+            resolve(&backup->before.argv, backup->before.argv_n, 0, folder, mem);
+            s->backup = backup;
+        }
     }
     file->specs = specs;
 }

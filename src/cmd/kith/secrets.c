@@ -79,7 +79,7 @@ static int read_value(struct value *ret, const struct kith *k)
     return status;
 }
 
-static int put(struct kith *k, struct bytes name, struct bytes value)
+int secrets_set(struct kith *k, struct bytes name, struct bytes value)
 {
     int status;
     const struct secret_list *peer =
@@ -120,7 +120,7 @@ int kith_secret_set(struct kith *k)
         kith_tell(
             "warning: the value begins with a byte-order mark, which is kept as a part of it");
     if (status == KITH_DONE)
-        status = put(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
+        status = secrets_set(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
     keys_wipe(&value, sizeof(value));
     return status;
 }
@@ -141,7 +141,7 @@ int secrets_set_password(struct kith *k, struct bytes name, const char *head)
         status = kith_failed("the password must have 1 byte to %u KiB; give it on standard input",
                              SEALED_VALUE_MAX / 1024 - 1);
     if (status == KITH_DONE)
-        status = put(k, name, buf_bytes(&value));
+        status = secrets_set(k, name, buf_bytes(&value));
     keys_wipe(&password, sizeof(password));
     keys_wipe(value.data, value.len);
     buf_deinit(&value);

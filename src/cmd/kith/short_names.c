@@ -96,8 +96,8 @@ static int resolve_in_named_stack(struct kith *k, struct arena *mem)
 
 int short_names_resolve(struct kith *k, struct arena *mem)
 {
-    bool changes =
-        count_names(k) && is_one_of(k, " exec move restart rm rollback run scale start stop ");
+    bool changes = count_names(k) &&
+                   is_one_of(k, " exec move restart restore rm rollback run scale start stop ");
 
     if (!count_names(k) && args_has(&k->args, FLAG_STACK) && !is_about_stack(k) &&
         !is_one_of(k, " logs "))

@@ -421,7 +421,8 @@ static const struct verb_table *const tables[] = {&own,
                                                   &verbs_of_ingress,
                                                   &verbs_of_stacks,
                                                   &verbs_of_trust,
-                                                  &verbs_of_volumes};
+                                                  &verbs_of_volumes,
+                                                  &verbs_of_backups};
 
 size_t kith_verb_count(void)
 {

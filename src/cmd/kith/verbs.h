@@ -10,7 +10,7 @@ struct verb_table {
     size_t count;
 };
 
-extern const struct verb_table verbs_of_bus, verbs_of_certs, verbs_of_contexts, verbs_of_images,
-    verbs_of_ingress, verbs_of_stacks, verbs_of_trust, verbs_of_volumes;
+extern const struct verb_table verbs_of_backups, verbs_of_bus, verbs_of_certs, verbs_of_contexts,
+    verbs_of_images, verbs_of_ingress, verbs_of_stacks, verbs_of_trust, verbs_of_volumes;
 
 #endif

@@ -260,6 +260,8 @@ static const char *cause_of(const struct spec_value *value, struct bytes text, s
     default:
         break;
     }
+    if (strcmp(value->top->name, "backup") == 0)
+        return "backup";
     if (value->field->rule.needs == WIRE_NEEDS_HOST && text.len)
         return arena_printf(mem, "mounting " BYTES_FMT " of the host", BYTES_ARG(text));
     if (strcmp(value->top->name, "affinity") == 0)

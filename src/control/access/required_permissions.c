@@ -304,6 +304,61 @@ static void change_volume(struct needs *n, const void *request)
         NEED(RUN, STACK, r->stack);
 }
 
+static void get_backups(struct needs *n, const void *request)
+{
+    const struct get_backups *r = request;
+
+    if (r->service.len)
+        NEED(READ, SERVICE, r->service);
+}
+
+/* A former name stands for the service that has it now. The repository has the name that was given. */
+static void backup_source_needs(struct needs *n, enum access_right right, struct bytes service,
+                                struct bytes from)
+{
+    const struct service *s = catalog_find(&n->control->context.catalog, service);
+
+    needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, s ? s->row.name : service));
+    if (from.len)
+        needs_add(n, right, authority_one(OBJECT_KIND_SERVICE, from));
+}
+
+static void get_snapshots(struct needs *n, const void *request)
+{
+    const struct get_snapshots *r = request;
+
+    backup_source_needs(n, ACCESS_RIGHT_READ, r->service, r->from);
+}
+
+/* Other services that mount its volumes are paused or stopped. */
+static void backup_volume_needs(struct needs *n, struct bytes service)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service *s = catalog_find(c, service);
+    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        if (!m->read_only)
+            needs_volume(n, arena_bytes(&n->mem, m->volume), spec->stack.name);
+    }
+}
+
+static void start_backup(struct needs *n, const void *request)
+{
+    const struct start_backup *r = request;
+
+    backup_source_needs(n, ACCESS_RIGHT_RUN, r->service, (struct bytes){0});
+    backup_volume_needs(n, r->service);
+}
+
+static void restore_backup(struct needs *n, const void *request)
+{
+    const struct restore_backup *r = request;
+
+    backup_source_needs(n, ACCESS_RIGHT_RUN, r->service, r->from);
+    backup_volume_needs(n, r->service);
+}
+
 static void put_blob(struct needs *n, const void *request)
 {
     const struct put_blob *r = request;
@@ -505,6 +560,11 @@ static const struct line lines[] = {
     FREE(GET_VOLUMES),
     FREE(GET_BLOB),
     BY(CHANGE_VOLUME, change_volume),
+    BY(GET_BACKUPS, get_backups),
+    BY(GET_SNAPSHOTS, get_snapshots),
+    BY(START_BACKUP, start_backup),
+    BY(RESTORE_BACKUP, restore_backup),
+    ALL(RESTORE_SECRETS, RUN, ANY), /* it sends any secret to any server */
     BY(PUT_BLOB, put_blob),
     BY(RESOLVE_IMAGES, resolve_images),
     BY(GET_PUSHED, get_pushed),

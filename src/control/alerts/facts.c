@@ -10,6 +10,7 @@
 #include "control/catalog/certificate_rows.h"
 #include "control/catalog/realm_rows.h"
 #include "control/endpoints/mesh_trials.h"
+#include "control/placement/backup_scope.h"
 #include "control/placement/place.h"
 #include "control/placement/runs.h"
 #include "state/state.h"
@@ -17,7 +18,7 @@
 #include <string.h>
 
 #define ONE             1000u /* counts are in thousandths */
-#define OF_SERVICE      8u    /* figures of each service */
+#define OF_SERVICE      11u   /* figures of each service */
 #define OF_DAEMON       8u
 #define OF_BUS          1u
 #define UNMENDED_MAX    64u
@@ -163,12 +164,38 @@ static void tell_certificates(struct gathering *g, const struct catalog *c, cons
          (uint64_t)age.used_permille * (ONE / 10), FIGURE_UNIT_PERCENT);
 }
 
+/* Of its slots, the worst. */
+static void tell_backups(struct gathering *g, const struct catalog *c, const struct turn *t,
+                         const struct service *s)
+{
+    const struct backup_scope *scopes;
+    uint64_t age_ms = 0, failed = 0;
+
+    for (uint32_t k = 0, n = backup_scopes(&scopes, c, s, g->mem); k < n; k++) {
+        struct backup_status_row status =
+            backup_status_of(t->state, &s->id, &scopes[k].slot, g->mem);
+        uint64_t own_ms = backup_age_ms(s, &status, t->wall_us / KITH_MS);
+
+        age_ms = own_ms > age_ms ? own_ms : age_ms;
+        failed += status.failures > 0;
+    }
+    const char *prefix =
+        arena_printf(g->mem, "service/" BYTES_FMT "/backup", BYTES_ARG(s->row.name));
+
+    tell(g, arena_printf(g->mem, "%s_age", prefix), age_ms * ONE, FIGURE_UNIT_MS);
+    tell(g, arena_printf(g->mem, "%s_failed", prefix), failed * ONE, FIGURE_UNIT_COUNT);
+    tell(g, arena_printf(g->mem, "%s_overdue", prefix),
+         backup_is_overdue(service_spec(c, s)->backup, age_ms) ? ONE : 0, FIGURE_UNIT_COUNT);
+}
+
 static void tell_services(struct gathering *g, const struct catalog *c, const struct turn *t)
 {
     const struct service *s;
 
     SERVICES_FOREACH(s, c)
     {
+        if (s->backed_up && service_kept(c, s) && place_coordinates(c, &s->id))
+            tell_backups(g, c, t, s);
         if (!service_active(c, s) || !place_coordinates(c, &s->id))
             continue;
         if (s->job) {

@@ -126,6 +126,7 @@ static void service_free(struct catalog *c, struct service *s)
     ulid_index_remove(&c->by_id, &s->id);
     c->known -= s->known;
     c->scaled -= s->scaled;
+    c->backed_up -= s->backed_up;
     if (s->touched)
         untouch(c, s);
     mentions_clear(c, s);
@@ -266,6 +267,8 @@ static void take_rows(struct catalog *c, struct service *s, const struct service
     s->job = spec && spec->job.kind != JOB_KIND_NONE;
     c->scaled += (uint32_t)(spec && spec->scale.max) - (uint32_t)s->scaled;
     s->scaled = spec && spec->scale.max;
+    c->backed_up += (uint32_t)(spec && spec->backup) - (uint32_t)s->backed_up;
+    s->backed_up = spec && spec->backup;
     if (spec && spec->network.mode == NETWORK_MODE_PRIVATE)
         s->networked = c->networked = true;
     s->stirred = 0; /* it may have another name now */

@@ -1,5 +1,6 @@
 #include "control/commands/vet_secrets.h"
 
+#include "base/backup_target.h"
 #include "base/label.h"
 #include "base/stack_names.h"
 
@@ -17,6 +18,21 @@ static bool vet_use(const struct state *state, const struct secret_use *use, str
     return false;
 }
 
+static bool vet_backup(const struct state *state, const struct backup_spec *backup, struct buf *why)
+{
+    struct secret_use use = {.variable = bytes_str("_"), .name = backup->password};
+
+    if (bytes_equal_str(use.name, BACKUP_PASSWORD_SECRET) &&
+        !state_get(state, TABLE_ID_SECRET, use.name)) {
+        buf_str(why, "backups need a password: run `kith backups init` first");
+        return false;
+    }
+    if (!vet_use(state, &use, why))
+        return false;
+    use.name = backup->credentials;
+    return !use.name.len || vet_use(state, &use, why);
+}
+
 bool vet_secrets(const struct state *state, const struct apply *request, struct vet_error *err)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
@@ -27,6 +43,10 @@ bool vet_secrets(const struct state *state, const struct apply *request, struct 
                 err->service = spec->name;
                 return false;
             }
+        }
+        if (spec->backup && !vet_backup(state, spec->backup, &err->text)) {
+            err->service = spec->name;
+            return false;
         }
         if (spec->mesh.certificate.len &&
             !vet_use(

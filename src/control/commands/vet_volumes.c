@@ -1,6 +1,7 @@
 #include "control/commands/vet_volumes.h"
 
 #include "base/volume_names.h"
+#include "control/catalog/backup_rows.h"
 
 static bool vet_digests(const struct service_spec *spec, struct buf *why)
 {
@@ -50,6 +51,23 @@ static bool vet_mounts(const struct catalog *c, const struct service_spec *spec,
     return true;
 }
 
+static bool vet_backup(const struct service_spec *spec, struct buf *why)
+{
+    struct bytes names[BACKUP_PARTS_MAX];
+    struct backup_target target;
+    const char *wrong = backup_target_parse(&target, spec->backup->to);
+    uint32_t volumes_n = backup_volume_names(spec, names);
+
+    if (wrong)
+        buf_printf(why, "backup.to %s", wrong);
+    else if (volumes_n > BACKUP_VOLUMES_MAX)
+        buf_printf(why, "a backup covers at most %u volumes", BACKUP_VOLUMES_MAX);
+    else if (!volumes_n && !backup_has_directory(spec))
+        buf_str(why, "it has nothing to back up: a backup covers writable named volumes and the "
+                     "data directory of `data: state`, but no paths of the host");
+    return !why->len;
+}
+
 bool vet_volumes(const struct catalog *c, const struct apply *request, struct vet_error *err)
 {
     uint32_t new_n = 0;
@@ -57,7 +75,8 @@ bool vet_volumes(const struct catalog *c, const struct apply *request, struct ve
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
 
-        if (!vet_digests(spec, &err->text) || !vet_mounts(c, spec, &new_n, &err->text)) {
+        if (!vet_digests(spec, &err->text) || !vet_mounts(c, spec, &new_n, &err->text) ||
+            (spec->backup && !vet_backup(spec, &err->text))) {
             err->service = spec->name;
             return false;
         }

@@ -10,6 +10,7 @@
 #include "control/catalog/mesh_addresses.h"
 #include "control/common/confirm.h"
 #include "control/common/counters.h"
+#include "control/common/data_lock.h"
 #include "control/common/drains.h"
 #include "control/common/hostaddr.h"
 #include "control/common/quarantine.h"
@@ -60,6 +61,7 @@ struct context {
     kith_time wall_ahead_us, boot_ahead_us; /* of the clock that this goes by */
     uint64_t transfers;   /* the last number given to an effect that EVENT_DATA_MOVED answers */
     struct drains drains; /* hosts that nothing is placed on */
+    struct data_lock data_lock;
     struct ends ends;
     struct rests resting;     /* or only what no other one takes */
     struct zones zones;       /* of jobs */

@@ -147,6 +147,14 @@ void checking_end(struct local *i)
     i->flap = (struct flap){0};
 }
 
+void checking_pause(struct local *i, bool paused, kith_time now_us)
+{
+    i->paused = paused;
+    i->health.asked = i->vital.asked = false;
+    health_soon(&i->health, now_us);
+    health_soon(&i->vital, now_us);
+}
+
 /* ---- results ---- */
 
 /* Why it does not get healthy. Others are notified of it once that has lasted, and when it is another reason. */
@@ -318,7 +326,7 @@ bool checking_result(struct context *c, struct turn *t, struct local *i,
     const struct health *h = e->number & VITAL ? &i->vital : &i->health;
     struct event_checked result = *e;
 
-    if (i->phase != PHASE_UP || !h->asked || h->number != e->number)
+    if (i->phase != PHASE_UP || i->paused || !h->asked || h->number != e->number)
         return false;
     result.text = public_text(e->text);
     if (h == &i->health) {
@@ -386,6 +394,8 @@ static void ask(struct context *c, struct turn *t, struct local *i, struct healt
 
 void checking_time(struct context *c, struct turn *t, struct local *i)
 {
+    if (i->paused)
+        return;
     if (has_readiness(i))
         ask(c, t, i, &i->health, &i->spec->check);
     if (vital_check(i))
@@ -404,6 +414,8 @@ kith_time checking_deadline(const struct local *i)
 {
     kith_time at_us = vital_check(i) ? health_deadline(&i->vital) : KITH_NEVER;
 
+    if (i->paused)
+        return KITH_NEVER;
     if (has_readiness(i))
         return kith_time_min(at_us, health_deadline(&i->health));
     if (listening_is_awaited(&i->listening))

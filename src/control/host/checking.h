@@ -30,6 +30,8 @@ void checking_resume(struct local *i, kith_time now_us);
 /* It goes by another specification now. `other_check`: that has to pass before others take it, too. */
 void checking_renew(struct local *i, bool other_check, kith_time now_us);
 void checking_end(struct local *i);
+/* While its processes are paused it keeps its health, and checks under way do not count. */
+void checking_pause(struct local *i, bool paused, kith_time now_us);
 
 /* False: nothing is to be decided because of it; only the time of the next check is another one. */
 bool checking_result(struct context *c, struct turn *t, struct local *i,

@@ -167,6 +167,7 @@ struct local {
     struct buf reason;
     struct health health; /* by its readiness check, see checking.h */
     struct health vital;  /* by its startup check, and then by its liveness check */
+    bool paused;          /* for a backup, so it is not checked */
     bool starts_up;       /* its startup check has not passed yet */
     bool lived;           /* its liveness check has passed */
     struct flap flap;

@@ -74,9 +74,29 @@ static bool is_frozen(const struct locals *locals, const struct context *c, cons
     return (i->run_ms && i->phase == PHASE_IDLE) || !has_run(locals, c, &v->move);
 }
 
+bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
+                        const struct local *i)
+{
+    if (lock->has_directory && ulid_equal(&i->service, &lock->service) &&
+        slot_compare(&i->slot, &lock->slot) == 0)
+        return true;
+    VOLUME_MOUNTS_FOREACH (m, lock->volumes_n ? i->spec : NULL) {
+        const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+        for (uint32_t k = 0; v && k < lock->volumes_n; k++) {
+            if (ulid_equal(&v->id, &lock->volumes[k]) &&
+                (!m->read_only || lock->mode == DATA_LOCK_REPLACE))
+                return true;
+        }
+    }
+    return false;
+}
+
 const char *mounting_forbids(const struct locals *locals, const struct context *c,
                              const struct local *i)
 {
+    if (c->data_lock.mode == DATA_LOCK_REPLACE && mounting_is_locked(c, &c->data_lock, i))
+        return "its data are being restored";
     VOLUME_MOUNTS_FOREACH (m, i->spec) {
         const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
 
@@ -158,6 +178,11 @@ bool mounting_awaits(struct locals *locals, struct context *c, struct turn *t, s
         local_say(i, "the volume " BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(anchor->name),
                   BYTES_ARG(node_called(&c->catalog, &anchor->home)));
         lifecycle_rest(locals, c, t, i, INSTANCE_STATE_REFUSED);
+        return true;
+    }
+    if (mounting_is_locked(c, &c->data_lock, i)) {
+        local_say(i, "waits for a backup or a restore of its data");
+        local_write(c, t, i);
         return true;
     }
     VOLUME_MOUNTS_FOREACH (m, i->spec) {

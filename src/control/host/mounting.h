@@ -7,6 +7,7 @@
 #include "control/host/local.h"
 
 struct context;
+struct data_lock;
 
 /* The key of this host's row in table stored, for a blob's digest or a volume's id. In mem. */
 struct bytes mounting_stored_key(const struct ulid *node, struct bytes what, struct arena *mem);
@@ -24,6 +25,10 @@ const char *mounting_forbids(const struct locals *locals, const struct context *
 
 /* Whether a process on this host has, or is about to have, a volume of this name. */
 bool mounting_is_used(const struct locals *locals, struct bytes name);
+
+/* Whether the lock applies to it, with or without a process. */
+bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
+                        const struct local *i);
 
 /* In i->run, replaces the names of volumes by their ids. */
 void mounting_resolve(const struct context *c, struct local *i);

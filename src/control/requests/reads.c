@@ -140,7 +140,7 @@ void reads_forwarded(struct reads *r, struct turn *t, const struct incoming *in)
         if (answer.kind == WIRE_LOGS || answer.kind == WIRE_HISTORY_VALUES ||
             answer.kind == WIRE_EXEC_SAID || answer.kind == WIRE_HEALTH_REPORT ||
             answer.kind == WIRE_AUDIT_PAGE || answer.kind == WIRE_AUDIT_HEADS ||
-            answer.kind == WIRE_FAILED)
+            answer.kind == WIRE_SNAPSHOT_LIST || answer.kind == WIRE_FAILED)
             reads_reply(t, &w, (enum wire_kind)answer.kind, answer.payload);
     }
     arena_deinit(&mem);

@@ -25,6 +25,7 @@
 #include "control/kv/session_list.h"
 #include "control/requests/answer.h"
 #include "control/requests/audit_requests.h"
+#include "control/requests/backup_requests.h"
 #include "control/requests/data.h"
 #include "control/requests/exec.h"
 #include "control/requests/explain.h"
@@ -121,6 +122,8 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
             probing_ask(&c->bridges, &c->store, &c->context, t, &inner, /* forwarded= */ true);
         else if (request.kind == WIRE_READ_ABROAD)
             reading_ask(&c->bridges, &c->store, &c->context, t, &inner, /* forwarded= */ true);
+        else if (request.kind == WIRE_GET_SNAPSHOTS)
+            backup_request_receive(&c->reads, &c->context, t, &inner, request.kind);
         else if (request.kind == WIRE_CHECK_NOW)
             check_now_ask(c, t, &inner, /* forwarded= */ true);
         else if (!receive_keys(&c->store, &c->context, t, &inner, request.kind,
@@ -491,11 +494,17 @@ static bool receive_stacks(struct control *c, struct turn *t, const struct incom
 
 static bool receive_storage(struct control *c, struct turn *t, const struct incoming *in)
 {
-    bool is = storage_handles(in->envelope->kind);
+    uint32_t kind = in->envelope->kind;
 
-    if (is && allowed(t, in, authority_verb_of(in->envelope->kind), (struct bytes){0}))
+    if (!storage_handles(kind) && !backup_is_request(kind))
+        return false;
+    if (!allowed(t, in, authority_verb_of(kind), (struct bytes){0}))
+        ; /* it has been answered */
+    else if (backup_is_request(kind))
+        backup_request_receive(&c->reads, &c->context, t, in, kind);
+    else
         storage_receive(&c->storage, &c->store, &c->context, t, in);
-    return is;
+    return true;
 }
 
 bool request_receive(struct control *c, struct turn *t, const struct incoming *in)

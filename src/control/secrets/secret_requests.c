@@ -22,6 +22,9 @@ static void find_users(struct users *ret, const struct context *c, struct bytes 
             s->known && s->row.desired != DESIRED_REMOVED ? service_spec(&c->catalog, s) : NULL;
         bool uses = spec && bytes_equal(spec->mesh.certificate, name);
 
+        if (spec && spec->backup)
+            uses = uses || bytes_equal(spec->backup->password, name) ||
+                   bytes_equal(spec->backup->credentials, name);
         for (uint32_t k = 0; spec && k < spec->secrets_n; k++)
             uses = uses || bytes_equal(spec->secrets[k].name, name);
         for (uint32_t k = 0; spec && k < spec->container.mounts_n; k++)

@@ -8,6 +8,7 @@
 
 void storage_deinit(struct storage *s)
 {
+    backup_runs_deinit(&s->backups);
     blobs_deinit(&s->blobs);
     image_copies_deinit(&s->images);
     image_pushes_deinit(&s->pushes);
@@ -51,6 +52,8 @@ void storage_row(struct storage *s, struct context *c, struct turn *t, const str
     image_copies_row(&s->images, c, t, row);
     if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
         storage_load(c, t);
+    if (row->table == TABLE_ID_BACKUP && row->key.data[0] == BACKUP_REQUEST)
+        s->backups.due = c->dirty = true;
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
         s->blobs.counted = false;
     if (row->table == TABLE_ID_STORED && row->key.len > 2 * sizeof(struct ulid)) {
@@ -104,7 +107,7 @@ void storage_receive(struct storage *s, struct key_store *store, struct context 
 void storage_answered(struct storage *s, struct context *c, struct turn *t,
                       const struct event_data_moved *e)
 {
-    if (image_pushes_answered(&s->pushes, c, t, e))
+    if (image_pushes_answered(&s->pushes, c, t, e) || backup_runs_answered(&s->backups, e))
         return;
     image_copies_answered(&s->images, c, t, e);
     if (!tasks_answered(&s->tasks, t, e) && !image_tags_answered(&s->tags, t, e))
@@ -112,7 +115,7 @@ void storage_answered(struct storage *s, struct context *c, struct turn *t,
 }
 
 void storage_settle(struct storage *s, struct key_store *store, struct place *place,
-                    const struct locals *locals, struct context *c, struct turn *t)
+                    struct locals *locals, struct context *c, struct turn *t)
 {
     struct volume_work w = {.context = c,
                             .turn = t,
@@ -127,6 +130,7 @@ void storage_settle(struct storage *s, struct key_store *store, struct place *pl
     volume_move_settle(&w);
     volume_home_settle(&w);
     tasks_sweep(&s->tasks);
+    backup_runs_settle(&s->backups, locals, c, t);
     s->at_us = kith_time_min(w.at_us, volume_draft_propose(&w.draft, &s->proposals, store, c, t));
     s->at_us = kith_time_min(s->at_us, blobs_settle(&s->blobs, c, t));
     s->at_us = kith_time_min(s->at_us, image_copies_settle(&s->images, locals, c, t));

@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_STORAGE_H
 #define KITH_CONTROL_STORAGE_H
-/* Named volumes, blobs and images together, as control.c calls them. catalog/volumes.h says what a volume is. */
+/* Named volumes, blobs, images and backups, as control.c calls them. catalog/volumes.h says what a volume is. */
+#include "control/storage/backup_runs.h"
 #include "control/storage/blobs.h"
 #include "control/storage/image_copies.h"
 #include "control/storage/image_pushes.h"
@@ -8,6 +9,7 @@
 #include "control/storage/volume_requests.h"
 
 struct storage { /* a zeroed one is valid */
+    struct backup_runs backups;
     struct blobs blobs;
     struct image_copies images;
     struct image_pushes pushes;
@@ -33,6 +35,6 @@ void storage_answered(struct storage *s, struct context *c, struct turn *t,
 
 /* Sets s->at_us. */
 void storage_settle(struct storage *s, struct key_store *store, struct place *place,
-                    const struct locals *locals, struct context *c, struct turn *t);
+                    struct locals *locals, struct context *c, struct turn *t);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "control/catalog/service_status.h"
 #include "control/common/reply.h"
+#include "control/storage/backup_list.h"
 #include "control/storage/stored_rows.h"
 
 #include <stdlib.h>
@@ -71,6 +72,12 @@ static void answer(const struct context *c, struct turn *t, const struct incomin
             (request->name.len && &all->items[k] != named))
             continue;
         infos[count] = describe(c, t, &all->items[k]);
+        for (uint32_t u = 0; u < users_n; u++) {
+            int64_t saved_ms = backup_list_saved_ms(t, users[u], &all->items[k]);
+
+            if (saved_ms > infos[count].backup_ms)
+                infos[count].backup_ms = saved_ms;
+        }
         add_users(&c->catalog, &infos[count++], users, users_n, mem);
     }
     qsort(infos, count, sizeof(*infos), compare_names);

@@ -28,6 +28,7 @@ struct stream_actor {
     struct mover *mover;
     struct uploads uploads;
     struct image_relay_config image_config;
+    struct helper_tasks helpers;
     struct image_tasks images;
     struct arena mem;
 };
@@ -44,6 +45,30 @@ static void on_moved(void *arg, const struct event_data_moved *e)
     pollset_touch(&c->jobs); /* the send may have consumed the edge that announces a job */
 }
 
+/* The path of a program that is installed next to kith-run. */
+static const char *helper_path(const struct stream_actor *c, const char *name, struct arena *mem)
+{
+    const char *kith_run = c->config->kith_run, *slash = strrchr(kith_run, '/');
+
+    return arena_printf(mem, "%.*s%s", slash ? (int)(slash + 1 - kith_run) : 0, kith_run, name);
+}
+
+static void run_backup(struct stream_actor *c, const struct effect_data_backup *e)
+{
+    struct arena mem = {0};
+    struct helper_plan plan = {
+        .number = e->number,
+        .argv = {helper_path(c, "kith-backup", &mem), c->config->data, c->config->kith_run},
+        .order = e->order,
+        .name = e->workspace,
+        .too_large = "the repository has too much to list: use restic itself"};
+
+    helper_tasks_cancel(&c->helpers, e->workspace);
+    if (e->order.len)
+        helper_tasks_start(&c->helpers, &plan);
+    arena_deinit(&mem);
+}
+
 static void on_job(struct stream_actor *c, const struct effect *e)
 {
     if (e->kind == EFFECT_STREAM) {
@@ -58,6 +83,8 @@ static void on_job(struct stream_actor *c, const struct effect *e)
         buf_deinit(&why);
     } else if (e->kind == EFFECT_IMAGES) {
         image_tasks_effect(&c->images, &e->images);
+    } else if (e->kind == EFFECT_DATA_BACKUP) {
+        run_backup(c, &e->data_backup);
     } else if (e->kind == EFFECT_RING) {
         c->keys.ring_public = e->ring.ring_public;
         c->keys.ring_secret = e->ring.ring_secret;
@@ -67,19 +94,16 @@ static void on_job(struct stream_actor *c, const struct effect *e)
 static void open_images(struct stream_actor *c)
 {
     const struct stream_actor_config *config = c->config;
-    const char *slash = strrchr(config->kith_run, '/');
-    int directory_len = slash ? (int)(slash + 1 - config->kith_run) : 0;
 
     c->image_config = (struct image_relay_config){
         .set = &c->set,
         .streams = c->streams,
         .store = arena_printf(&c->mem, "%s/images", config->data),
-        .kith_image = arena_printf(&c->mem, "%.*skith-image", directory_len, config->kith_run),
+        .kith_image = helper_path(c, "kith-image", &c->mem),
         .image_bytes = arena_printf(&c->mem, "%" PRIu64, config->image_bytes)};
     c->images = (struct image_tasks){.config = &c->image_config,
                                      .relay = image_relay_new(&c->image_config),
-                                     .done = on_moved,
-                                     .arg = c};
+                                     .helpers = &c->helpers};
     c->purposes[1] = (struct stream_purpose){
         .name = IMAGE_RELAY_PURPOSE, .take = image_relay_take, .arg = c->images.relay};
 }
@@ -112,6 +136,7 @@ static void open_all(struct stream_actor *c)
                                             .moved = on_moved,
                                             .arg = c};
     c->mover = mover_new(&c->mover_config);
+    c->helpers = (struct helper_tasks){.set = &c->set, .done = on_moved, .arg = c};
     open_images(c);
 }
 
@@ -119,7 +144,7 @@ static void close_all(struct stream_actor *c)
 {
     uploads_deinit(&c->uploads);
     mover_free(c->mover);
-    image_tasks_deinit(&c->images);
+    helper_tasks_deinit(&c->helpers);
     stream_set_free(c->streams);
     image_relay_free(c->images.relay);
     arena_deinit(&c->mem);

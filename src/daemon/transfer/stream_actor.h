@@ -3,8 +3,8 @@
 /*
  * The thread of byte streams and of what is done over them. Made at the first use of one.
  *
- * Takes jobs (actor_message.h): EFFECT_STREAM, EFFECT_MOVE_DATA, EFFECT_BLOB, EFFECT_IMAGES, EFFECT_RING. Sends
- * reports: EVENT_DATA_MOVED.
+ * Takes jobs (actor_message.h): EFFECT_STREAM, EFFECT_MOVE_DATA, EFFECT_BLOB, EFFECT_IMAGES, EFFECT_DATA_BACKUP,
+ * EFFECT_RING. Sends reports: EVENT_DATA_MOVED.
  */
 #include "daemon/net/sockets.h"
 #include "wire/effect.h"

@@ -33,6 +33,23 @@ def commands_on_b(teams):
     expect("A's file", own.read_text(), "of A")
 
 
+def backups_stay_with_their_team(teams):
+    """A neither sees nor restores B's backups, also not into a service of its own that has the same target."""
+    target = pathlib.Path(teams.cluster.folder, "backups")
+    target.mkdir()
+    teams.must(None, "secret", "set", "backup-password", text="of the administrator")
+    teams.applies(None, *({"service": name, **SLEEP, "data": "state", "user": "auto", "backup": str(target)} for name in ("a-kept", "b-kept")))
+    wait("both backups", lambda: teams.must(None, "backups").count(" ok ") == 2, 180)
+    for words in (["backups", "b-kept"], ["backups", "ls", "b-kept"], ["backups", "ls", "a-kept", "--from", "b-kept"],
+                  ["backups", "run", "b-kept"], ["restore", "b-kept"], ["restore", "a-kept", "--from", "b-kept"],
+                  ["restore", "a-kept", "--from", "b-gone"], ["backups", "secrets", str(target / "b-kept")]):
+        denied(teams, " on ", *words)
+    denied(teams, "not the name of a service", "restore", "a-kept", "--from", "a-kept/../b-kept")
+    expect("A's list", [b["service"] for b in json.loads(teams.must("a", "-o", "json", "backups"))], ["a-kept"])
+    expect("A's own restore", "restored snapshot" in teams.must("a", "restore", "a-kept"), True)
+    teams.must(None, "rm", "a-kept", "b-kept")
+
+
 def forwarded(teams, service, port):
     """The response to a request through `kith forward`."""
     with socket.socket() as free:
@@ -172,4 +189,5 @@ def artifacts_reach_no_local_port(teams):
 
 
 STEPS = [commands_on_b, artifacts_reach_no_local_port, forward_reaches_only_own_ports, other_ways_in, a_tag_never_becomes_a_service_of_b,
-         needs_do_not_hold_b, names_move_and_are_shared_within_a_team, wildcards_and_certificates_stay_with_their_team]
+         needs_do_not_hold_b, names_move_and_are_shared_within_a_team, wildcards_and_certificates_stay_with_their_team,
+         backups_stay_with_their_team]

@@ -49,6 +49,12 @@ for url in ("file://@ROOT_FILE@", "http://LocalHost.:@ROOT_PORT@/", "http://0x7f
             "http://[::ffff:127.0.0.1]:@ROOT_PORT@/", "http://@B_ADDRESS@/data/marker", "http://[::ffff:@B_ADDRESS@]/data/marker",
             "http://127.0.0.1.:@ROOT_PORT@/"):
     refused("service_spec: artifact; artifact_spec: url sha256", HOST, "plain", artifact={"url": url, "sha256": SUM})
+for target in ("@B_DIR@", "sftp://127.0.0.1:@ROOT_PORT@/b"):
+    refused("service_spec: backup; backup_spec: to every_ms keep before pause_ms; backup_keep: last hourly daily weekly monthly yearly",
+            HOST, "plain", data="state", backup={"to": target, "password": "a-password"})
+for key in ("password", "credentials"):
+    refused("backup_spec: " + key, "run on", "plain", data="state",
+            backup={"to": "sftp://127.0.0.1:@ROOT_PORT@/b", "password": "a-password", key: "b-password"})
 refused("service_spec: container; container_spec: image", HOST, "cold", run={"image": "oci:@LAYOUT@:probe"})
 refused("container_spec: volumes; volume_spec: host at", HOST, "cold", volumes=[{"host": "@ROOT_DIR@", "at": "/x"}])
 refused("container_spec: mounts; mount_spec: kind host", HOST, "cold", mounts=[{"host": "@B_DIR@", "at": "/x"}])

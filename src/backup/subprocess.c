@@ -1,0 +1,145 @@
+#include "backup/subprocess.h"
+
+#include "base/buf.h"
+#include "os/clock.h"
+#include "os/procfs.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define OUTPUT_MAX  ((size_t)64 << 20)
+#define ERRORS_KEPT ((size_t)16 << 10)
+#define LOOK_MS     100
+
+enum { OUTPUT, ERRORS, STREAMS };
+
+static void become(const struct subprocess *p, pid_t parent, int pipes[STREAMS][2])
+{
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() == parent && (!p->input || dup2(p->input, STDIN_FILENO) >= 0) &&
+        dup2(pipes[OUTPUT][1], STDOUT_FILENO) >= 0 && dup2(pipes[ERRORS][1], STDERR_FILENO) >= 0 &&
+        (!p->cwd || chdir(p->cwd) == 0))
+        execvpe(p->argv[0], (char *const *)(uintptr_t)p->argv, p->env ? p->env : environ);
+    _exit(SUBPROCESS_ABSENT);
+}
+
+/* False: there is nothing to read now. */
+static bool read_some(struct pollfd *from, struct buf *into)
+{
+    char chunk[64 << 10];
+    ssize_t got = from->fd >= 0 ? read(from->fd, chunk, sizeof(chunk)) : -1;
+
+    if (got > 0)
+        buf_append(into, chunk, (size_t)got);
+    if (got == 0)
+        from->fd = -1;
+    return got > 0;
+}
+
+static void keep_end(struct buf *errors)
+{
+    if (errors->len <= ERRORS_KEPT)
+        return;
+    memmove(errors->data, errors->data + errors->len - ERRORS_KEPT, ERRORS_KEPT);
+    errors->len = ERRORS_KEPT;
+}
+
+/* What it has left running may keep the pipes open, so its exit decides. */
+static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[STREAMS + 1],
+                  struct buf texts[STREAMS])
+{
+    kith_time until_us = p->timeout_us ? clock_now_us() + p->timeout_us : KITH_NEVER;
+    size_t output_max = p->output_max ? p->output_max : OUTPUT_MAX;
+    bool exited = false, more = false;
+    int status = 0;
+
+    while (texts[OUTPUT].len <= output_max && (!exited || more) && clock_now_us() < until_us) {
+        if (!exited)
+            poll(fds, STREAMS + 1, LOOK_MS);
+        exited = exited || waitpid(pid, &status, WNOHANG) == pid;
+        more = read_some(&fds[OUTPUT], &texts[OUTPUT]);
+        more = read_some(&fds[ERRORS], &texts[ERRORS]) || more;
+        keep_end(&texts[ERRORS]);
+    }
+    if (!exited && kill(pid, SIGKILL) == 0)
+        waitpid(pid, NULL, 0);
+    if (texts[OUTPUT].len > output_max)
+        return SUBPROCESS_TOO_MUCH;
+    if (!exited)
+        return SUBPROCESS_TIMED_OUT;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+int subprocess_run(struct subprocess *p, struct arena *mem)
+{
+    int pipes[STREAMS][2] = {{-1, -1}, {-1, -1}};
+    struct pollfd fds[STREAMS + 1];
+    struct buf texts[STREAMS] = {{0}};
+    struct process child = {.pidfd = -1};
+    pid_t parent = getpid(), pid = -1;
+
+    if (pipe2(pipes[OUTPUT], O_CLOEXEC) == 0 && pipe2(pipes[ERRORS], O_CLOEXEC) == 0)
+        pid = fork();
+    if (pid == 0)
+        become(p, parent, pipes);
+    if (pid < 0)
+        buf_printf(&texts[ERRORS], "cannot start it: %s", strerror(errno));
+    else
+        (void)process_open(&child, pid, /* start_time= */ 0);
+    for (int i = 0; i < STREAMS; i++) {
+        close(pipes[i][1]);
+        fcntl(pipes[i][0], F_SETFL, O_NONBLOCK);
+        fds[i] = (struct pollfd){.fd = pipes[i][0], .events = POLLIN};
+    }
+    fds[STREAMS] = (struct pollfd){.fd = child.pidfd, .events = POLLIN};
+    p->status = pid < 0 ? 1 : follow(p, pid, fds, texts);
+    p->output = arena_bytes(mem, buf_bytes(&texts[OUTPUT]));
+    p->errors = arena_str(mem, buf_bytes(&texts[ERRORS]));
+    process_close(&child);
+    for (int i = 0; i < STREAMS; i++) {
+        close(pipes[i][0]);
+        buf_deinit(&texts[i]);
+    }
+    return p->status;
+}
+
+const char *subprocess_reason(const struct subprocess *p, struct arena *mem)
+{
+    const char *name = p->argv[0];
+    size_t end = strlen(p->errors);
+
+    while (end && (unsigned char)p->errors[end - 1] <= ' ')
+        end--;
+    const char *line = memrchr(p->errors, '\n', end);
+
+    line = line ? line + 1 : p->errors;
+    if (p->status == SUBPROCESS_TIMED_OUT)
+        return arena_printf(mem, "%s has not finished within %lld s", name,
+                            (long long)(p->timeout_us / KITH_SEC));
+    if (p->status == SUBPROCESS_TOO_MUCH)
+        return arena_printf(mem, "%s has printed too much", name);
+    if (end)
+        return arena_printf(mem, "%.*s", (int)(p->errors + end - line), line);
+    if (p->status == SUBPROCESS_ABSENT)
+        return arena_printf(mem, "%s is not installed on this host: apt install %s", name, name);
+    return arena_printf(mem, "exit status %d", p->status);
+}
+
+int subprocess_file(struct bytes content)
+{
+    int fd = memfd_create("kith-backup", MFD_CLOEXEC);
+
+    if (fd < 0 || (fchmod(fd, 0600) == 0 && (!content.len || pwrite(fd, content.data, content.len,
+                                                                    0) == (ssize_t)content.len)))
+        return fd;
+    close(fd);
+    return -1;
+}

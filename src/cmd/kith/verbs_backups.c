@@ -1,0 +1,309 @@
+/* `kith backups` and `kith restore`. */
+#include "base/backup_target.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/folder.h"
+#include "cmd/kith/secrets.h"
+#include "cmd/kith/verbs.h"
+#include "cmd/kith/wait.h"
+#include "control/catalog/backup_rows.h"
+#include "control/requests/backup_requests.h"
+#include "os/file.h"
+#include "spec/units.h"
+#include "view/rfc3339.h"
+#include "wire/frame.h"
+#include "wire/gen/secret.h"
+
+#include <limits.h>
+#include <sodium.h>
+#include <string.h>
+
+#define READ_MS ((int)(BACKUP_READ_TIME / KITH_MS) + 5000)
+
+static struct bytes optional(const char *text)
+{
+    return bytes_str(text ? text : "");
+}
+
+static const void *ask_checked(struct kith *k, enum wire_kind kind, const void *request,
+                               enum wire_kind expected, int *ret_status)
+{
+    struct wire_error err;
+
+    if (wire_check(frame_kind(kind)->type, request, &err) == 0)
+        return ask_long(k, kind, request, expected, READ_MS, ret_status);
+    *ret_status = kith_usage(k, "%s: %s", err.field, err.why);
+    return NULL;
+}
+
+static int show(struct kith *k, enum wire_kind kind, const void *request, enum wire_kind expected)
+{
+    int status = KITH_DONE;
+    const void *answer = ask_checked(k, kind, request, expected, &status);
+
+    if (!answer)
+        return status;
+    (void)view_answer(&k->out, expected, answer, kith_style(k, VIEW_LIST));
+    return kith_print(k);
+}
+
+static int list(struct kith *k)
+{
+    return show(k, WIRE_GET_BACKUPS, &(struct get_backups){optional(kith_word(k, 0))},
+                WIRE_BACKUP_LIST);
+}
+
+static int list_snapshots(struct kith *k)
+{
+    struct get_snapshots request = {bytes_str(kith_word(k, 0)), optional(k->args.text[FLAG_FROM])};
+
+    return show(k, WIRE_GET_SNAPSHOTS, &request, WIRE_SNAPSHOT_LIST);
+}
+
+static int restore_secrets(struct kith *k)
+{
+    struct restore_secrets request = {.repository = bytes_str(kith_word(k, 0)),
+                                      .password = optional(k->args.text[FLAG_PASSWORD_SECRET]),
+                                      .credentials = optional(k->args.text[FLAG_CREDENTIALS])};
+
+    return show(k, WIRE_RESTORE_SECRETS, &request, WIRE_DONE);
+}
+
+/* ---- the password ---- */
+
+static int create_password(struct kith *k, const char *path, struct buf *ret)
+{
+    uint8_t random[24];
+    char text[2 * sizeof(random) + 1];
+
+    randombytes_buf(random, sizeof(random));
+    buf_printf(ret, "%s\n", sodium_bin2hex(text, sizeof(text), random, sizeof(random)));
+    int status = folder_write(k, path, buf_bytes(ret));
+
+    if (status == KITH_DONE)
+        kith_tell(
+            "wrote a new password to %s. Keep a copy in a safe place: without it, no backup can be read",
+            path);
+    return status;
+}
+
+static int set_password(struct kith *k, const char *path, bool is_set)
+{
+    struct buf password = {0};
+    int r = file_read(&password, path, BACKUP_ORDER_PASSWORD_MAX), status = KITH_DONE;
+
+    if (r == FILE_ABSENT && is_set)
+        status = kith_failed(
+            "the cluster has a backup password already, and %s does not exist: get that "
+            "file from the person who ran `kith backups init`",
+            path);
+    else if (r == FILE_ABSENT)
+        status = create_password(k, path, &password);
+    else if (r != 0 || !password.len)
+        status = kith_failed("cannot read %s: %s", path,
+                             r < 0 ? strerror(-r) : "it is empty or too large");
+    if (status == KITH_DONE && is_set)
+        kith_tell("the secret " BACKUP_PASSWORD_SECRET " is set already, and was left unchanged");
+    else if (status == KITH_DONE)
+        status = secrets_set(k, bytes_str(BACKUP_PASSWORD_SECRET), buf_bytes(&password));
+    buf_deinit(&password);
+    return status;
+}
+
+static int init(struct kith *k)
+{
+    int status = KITH_DONE;
+    const struct secret_list *all =
+        ask(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
+    struct buf path = {0};
+    bool is_set = false;
+
+    if (!all)
+        return status;
+    for (uint32_t i = 0; i < all->secrets_n; i++)
+        is_set = is_set || bytes_equal_str(all->secrets[i].name, BACKUP_PASSWORD_SECRET);
+    status = folder_path(k, &path, BACKUP_PASSWORD_SECRET)
+                 ? set_password(k, buf_cstr(&path), is_set)
+                 : kith_failed("there is no directory for the password: set $HOME, or give --dir");
+    buf_deinit(&path);
+    return status;
+}
+
+/* ---- requests ---- */
+
+struct target { /* SERVICE or SERVICE/SLOT, in the command line */
+    struct bytes service, slot;
+};
+
+static struct target target_of(const struct kith *k)
+{
+    const char *word = kith_word(k, 0), *slash = strchr(word, '/');
+
+    return (struct target){bytes_of(word, strcspn(word, "/")), optional(slash ? slash + 1 : NULL)};
+}
+
+static bool is_meant(const struct backup_info *info, struct target target)
+{
+    return !target.slot.len || bytes_equal(info->slot, target.slot);
+}
+
+/* Why the outcome of this slot will never show; NULL: it may. */
+static const char *why_lost(const struct backup_info *info, const struct ulid *id, bool is_late)
+{
+    if (ulid_equal(&info->request, id) && info->outcome != BACKUP_OUTCOME_PENDING)
+        return NULL;
+    if (info->state == BACKUP_STATE_UNAVAILABLE)
+        return "its host is down";
+    return is_late && !ulid_equal(&info->request, id)
+               ? "its host has not accepted the request, or a later one has replaced it"
+               : NULL;
+}
+
+static bool has_ended(const struct backup_list *all, struct target target, const struct ulid *id,
+                      bool is_late)
+{
+    for (uint32_t i = 0; i < all->backups_n; i++) {
+        const struct backup_info *info = &all->backups[i];
+
+        if (is_meant(info, target) && !why_lost(info, id, is_late) &&
+            (!ulid_equal(&info->request, id) || info->outcome == BACKUP_OUTCOME_PENDING))
+            return false;
+    }
+    return true;
+}
+
+static int report(struct kith *k, const struct backup_list *all, struct target target,
+                  const struct ulid *id)
+{
+    int status = KITH_DONE;
+    bool any = false;
+
+    for (uint32_t i = 0; i < all->backups_n; i++) {
+        const struct backup_info *info = &all->backups[i];
+        const char *lost = why_lost(info, id, /* is_late= */ true);
+
+        if (!is_meant(info, target))
+            continue;
+        const char *text =
+            arena_printf(&k->mem, BYTES_FMT "/" BYTES_FMT ": " BYTES_FMT, BYTES_ARG(info->service),
+                         BYTES_ARG(info->slot), BYTES_ARG(lost ? bytes_str(lost) : info->result));
+
+        any = true;
+        if (lost || info->outcome == BACKUP_OUTCOME_FAILED)
+            status = kith_failed("%s", text);
+        else
+            (void)view_answer(&k->out, WIRE_DONE, &(struct done){.text = bytes_str(text)},
+                              kith_style(k, VIEW_LIST));
+    }
+    int printed = kith_print(k);
+
+    if (!any)
+        return kith_failed("the data of " BYTES_FMT " have gone meanwhile",
+                           BYTES_ARG(target.service));
+    return status ? status : printed;
+}
+
+static int request_and_wait(struct kith *k, enum wire_kind kind, const void *request,
+                            const struct ulid *id)
+{
+    struct target target = target_of(k);
+    kith_time began_us = ask_now();
+    int status = KITH_DONE, timeout_ms = ask_timeout_ms(k, INT_MAX);
+
+    if (args_has(&k->args, FLAG_DETACH))
+        return show(k, kind, request, WIRE_DONE);
+    if (!ask_checked(k, kind, request, WIRE_DONE, &status))
+        return status;
+    k->has_changed = true;
+    while (ask_now() < began_us + timeout_ms * KITH_MS) {
+        arena_reset(&k->mem);
+        const struct backup_list *all = ask(
+            k, WIRE_GET_BACKUPS, &(struct get_backups){target.service}, WIRE_BACKUP_LIST, &status);
+
+        if (!all)
+            break;
+        if (has_ended(all, target, id, ask_now() > began_us + BACKUP_ACCEPT_MS * KITH_MS))
+            return report(k, all, target, id);
+        ask_pause();
+    }
+    return kith_failed("the request may still be running: `kith backups " BYTES_FMT
+                       " -o wide` shows its result",
+                       BYTES_ARG(target.service));
+}
+
+static int run(struct kith *k)
+{
+    struct start_backup request = {.id = ask_fresh_id(),
+                                   .service = target_of(k).service,
+                                   .slot = target_of(k).slot,
+                                   .force = args_has(&k->args, FLAG_FORCE)};
+
+    return request_and_wait(k, WIRE_START_BACKUP, &request, &request.id);
+}
+
+static bool read_time(const char *text, int64_t *ret_ms)
+{
+    int64_t ago_us;
+
+    if (units_duration_us(bytes_str(text), &ago_us) == 0)
+        *ret_ms = ask_wall_ms() - ago_us / KITH_MS;
+    else if (!rfc3339_read(text, ret_ms))
+        return false;
+    return *ret_ms > 0;
+}
+
+static int restore(struct kith *k)
+{
+    const struct args *a = &k->args;
+    struct restore_backup request = {.id = ask_fresh_id(),
+                                     .service = target_of(k).service,
+                                     .slot = target_of(k).slot,
+                                     .from = optional(a->text[FLAG_FROM]),
+                                     .snapshot = optional(a->text[FLAG_SNAPSHOT])};
+
+    /* An unset shell variable must not mean the newest backup. */
+    if ((a->text[FLAG_SNAPSHOT] && !request.snapshot.len) ||
+        (a->text[FLAG_FROM] && !request.from.len))
+        return kith_usage(k, "--snapshot and --from need a value");
+    if (a->text[FLAG_AT] && !read_time(a->text[FLAG_AT], &request.at_ms))
+        return kith_usage(
+            k, "--at takes a time such as '2026-12-24 18:00' or 2026-12-24T17:00:00Z, or an "
+               "age such as 2h");
+    int status = request_and_wait(k, WIRE_RESTORE_BACKUP, &request, &request.id);
+
+    if (status == KITH_DONE && !args_has(a, FLAG_DETACH))
+        kith_tell("what was running starts again: `kith service " BYTES_FMT
+                  "` shows when it is healthy",
+                  BYTES_ARG(request.service));
+    return status;
+}
+
+static const struct verb verbs[] = {
+    {"backups init", "", 0, 0, 0, "create the password for backups, and give it to the cluster",
+     "The password is the file backup-password in the operator's directory, and becomes the secret of that name. If the\n"
+     "file exists, it is used: that is how a new cluster gets at the backups of a lost one.\n",
+     init},
+    {"backups ls", "SERVICE", 1, 1, F(STACK) | F(FROM),
+     "list the snapshots in a service's repository", NULL, list_snapshots},
+    {"backups run", "SERVICE[/SLOT]", 1, 1, F(STACK) | F(FORCE) | F(DETACH),
+     "back up a service now",
+     "With --force it also does so if the repository has gone, or if the last backup is of other data. The retention then\n"
+     "removes the backups of those data as they age.\n",
+     run},
+    {"backups secrets", "REPOSITORY", 1, 1, F(PASSWORD_SECRET) | F(CREDENTIALS),
+     "set the secrets of a backed-up service that this cluster lacks",
+     "REPOSITORY is the service's `backup.to`, a slash and its full name, such as /mnt/backups/shop-db. The host that\n"
+     "you are connected to reads it. A secret that is set stays as it is.\n",
+     restore_secrets},
+    {"backups", "[SERVICE]", 0, 1, F(STACK),
+     "list the services with backups, and the age of the last one",
+     "A service gets backups by `backup: {to: URL}` in its file, or under x-kith in a Compose file.\n",
+     list},
+    {"restore", "SERVICE[/SLOT]", 1, 1, F(STACK) | F(AT) | F(SNAPSHOT) | F(FROM) | F(DETACH),
+     "replace a service's data with a backup",
+     "By default it takes the newest backup. The service runs while that is downloaded and verified. Then everything\n"
+     "that uses the data stops, the data are replaced, and it starts again. The former data stay on the host.\n"
+     "Example: kith restore -p staging db --from production-db --at '2026-12-24 18:00'\n",
+     restore},
+};
+
+const struct verb_table verbs_of_backups = {verbs, sizeof(verbs) / sizeof(*verbs)};

@@ -1,0 +1,21 @@
+#ifndef KITH_CONTROL_DATA_LOCK_H
+#define KITH_CONTROL_DATA_LOCK_H
+/* The data that a backup or a restore has to itself on this host. host/mounting.h keeps instances away from them. */
+#include "control/catalog/backup_rows.h"
+
+enum data_lock_mode {
+    DATA_LOCK_NONE,
+    DATA_LOCK_CAPTURE, /* no writer starts */
+    DATA_LOCK_REPLACE, /* every user stops */
+};
+
+struct data_lock { /* a zeroed one locks nothing */
+    enum data_lock_mode mode;
+    struct ulid service;
+    struct slot slot;
+    bool has_directory; /* the slot's data directory is among them */
+    struct ulid volumes[BACKUP_VOLUMES_MAX];
+    uint32_t volumes_n;
+};
+
+#endif

@@ -1,0 +1,99 @@
+#include "daemon/transfer/helper_tasks.h"
+
+#include "base/mem.h"
+#include "os/file.h"
+#include "pki/keys.h"
+#include "wire/frame.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define RESULT_MAX (FRAME_MAX_BYTES - 4096)
+
+struct helper_task {
+    LIST_ENTRY(helper_task) others;
+    struct helper_tasks *all;
+    uint64_t number;
+    char *name;
+    const char *too_large;
+    struct program program;
+    int file;
+};
+
+static void drop(struct helper_task *task)
+{
+    program_stop(&task->program);
+    if (task->file >= 0)
+        close(task->file);
+    LIST_REMOVE(task, others);
+    mem_free(task->name);
+    mem_free(task);
+}
+
+static void on_ended(void *arg, int status, const char *why)
+{
+    struct helper_task *task = arg;
+    struct event_data_moved e = {.number = task->number};
+    struct arena mem = {0};
+    struct buf result = {0};
+
+    if (status != 0)
+        e.why = bytes_str(program_words(&task->program, why));
+    else if (file_read(&result, arena_printf(&mem, "/proc/self/fd/%d", task->file), RESULT_MAX))
+        e.why = bytes_str(task->too_large);
+    else
+        e.result = buf_bytes(&result);
+    if (status != 0 && !e.why.len) /* no reason would mean success */
+        e.why = bytes_str(why);
+    task->all->done(task->all->arg, &e);
+    drop(task);
+    if (result.len)
+        keys_wipe(result.data, result.len);
+    buf_deinit(&result);
+    arena_deinit(&mem);
+}
+
+void helper_tasks_start(struct helper_tasks *all, const struct helper_plan *plan)
+{
+    struct helper_task *task = mem_alloc(sizeof(*task));
+    struct program_plan program = {.ended = on_ended, .arg = task};
+    struct buf why = {0};
+
+    memcpy(program.argv, plan->argv, sizeof(program.argv));
+    task->all = all;
+    task->number = plan->number;
+    task->name = bytes_to_str(plan->name);
+    task->too_large = plan->too_large;
+    task->file = program.hand_fd = memfd_create("order", MFD_CLOEXEC);
+    LIST_INSERT_HEAD(&all->running, task, others);
+    if (task->file < 0 ||
+        write(task->file, plan->order.data, plan->order.len) != (ssize_t)plan->order.len)
+        buf_printf(&why, "cannot run %s: %s", plan->argv[0], strerror(errno));
+    if (why.len || program_start(&task->program, all->set, &program, &why) != 0) {
+        drop(task);
+        all->done(all->arg,
+                  &(struct event_data_moved){.number = plan->number, .why = buf_bytes(&why)});
+    }
+    buf_deinit(&why);
+}
+
+void helper_tasks_cancel(struct helper_tasks *all, struct bytes name)
+{
+    struct helper_task *task, *next;
+
+    LIST_FOREACH_SAFE(task, &all->running, others, next)
+    {
+        if (name.len && bytes_equal_str(name, task->name))
+            drop(task);
+    }
+}
+
+void helper_tasks_deinit(struct helper_tasks *all)
+{
+    struct helper_task *task, *next;
+
+    LIST_FOREACH_SAFE(task, &all->running, others, next)
+    drop(task);
+}
