@@ -63,6 +63,7 @@ static void set_env(struct restic *r, const char *password, const struct backup_
         {"RESTIC_PASSWORD_FILE", password},
         {"RESTIC_CACHE_DIR", arena_printf(&job->mem, "%s/" BACKUP_CACHE, job->root)},
         {"TMPDIR", job->workspace},
+        {"TZ", "UTC"},
         {"AWS_ACCESS_KEY_ID", keys->access_key},
         {"AWS_SECRET_ACCESS_KEY", keys->secret_key},
         {"AWS_SESSION_TOKEN", keys->session_token},

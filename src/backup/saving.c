@@ -6,6 +6,7 @@
 #include "backup/secrets_file.h"
 #include "os/clock.h"
 #include "runtime/exec_plan.h"
+#include "view/rfc3339.h"
 #include "wire/text.h"
 
 #include <errno.h>
@@ -152,12 +153,16 @@ static bool save_data(struct restic *r)
     struct backup_job *job = r->job;
     const char **argv = arena_array(&job->mem, 8 + 2 * job->order.parts_n, sizeof(*argv));
     struct subprocess call = {.argv = argv, .cwd = backup_job_path(job, BACKUP_COPY)};
+    struct rfc3339 time = rfc3339_text(job->order.at_ms);
     size_t n = 0;
 
     argv[n++] = "backup";
     argv[n++] = "--json";
     argv[n++] = "--quiet";
     argv[n++] = arena_printf(&job->mem, "--host=%s", restic_host(job));
+    /* In restic's time zone, which is UTC. Go also reads a fraction after the seconds. */
+    argv[n++] =
+        arena_printf(&job->mem, "--time=%.10s %.12s", time.s, time.s + strlen("2026-12-24T"));
     for (uint32_t i = 0; i < job->order.parts_n; i++) {
         const struct backup_part *part = &job->order.parts[i];
 

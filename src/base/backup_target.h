@@ -4,6 +4,7 @@
 #include "base/arena.h"
 
 #define BACKUP_PASSWORD_SECRET "backup-password"
+#define BACKUP_EVERY_MIN_MS    10000u
 #define BACKUP_VOLUMES_MAX     32u /* writable named volumes of one service */
 
 enum backup_target_kind { BACKUP_TARGET_DIRECTORY, BACKUP_TARGET_SFTP, BACKUP_TARGET_S3 };

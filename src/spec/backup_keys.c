@@ -85,8 +85,8 @@ static const struct schema before_schema = {"before", "backup.before.", before_k
 static const struct schema_key backup_keys[] = {
     {"to", "to: /mnt/backups", SCHEMA_CUSTOM, .required = true, FIELD(backup_spec, to),
      .read = read_target},
-    {"every", "every: 1h", SCHEMA_DURATION_MS, FIELD(backup_spec, every_ms), .min = 10 * 1000,
-     .max = 31 * DAY_MS},
+    {"every", "every: 1h", SCHEMA_DURATION_MS, FIELD(backup_spec, every_ms),
+     .min = BACKUP_EVERY_MIN_MS, .max = 31 * DAY_MS},
     {"keep", "keep: {hourly: 24, daily: 7}, or keep: 10", SCHEMA_CUSTOM, FIELD(backup_spec, keep),
      .read = read_keep},
     {"before", "before: {exec: [prog, arg]}", SCHEMA_MAP, FIELD(backup_spec, before),

@@ -22,7 +22,8 @@ def deploy(lab, stack):
     extension = {"min_up": "100ms", "secrets": {"TOKEN": "api-token"}, "backup": str(lab.target)}
     services = {"app": {**common, "entrypoint": ["sh", "-c", APP], "x-kith": extension},
                 "worker": {**common, "entrypoint": ["sh", "-c", WORKER], "x-kith": {"min_up": "100ms"}}}
-    return "deploy", "-p", stack, "-f", lab.write("compose.yaml", json.dumps({"services": services, "volumes": {"rows": {}, "uploads": {}}}))
+    path = lab.write("compose.yaml", json.dumps({"services": services, "volumes": {"rows": {}, "uploads": {}}}))
+    return "deploy", "-p", stack, "-f", path
 
 
 def run(lab, service, script):

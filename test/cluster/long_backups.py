@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """Backups through faults: killed daemons, targets that are away or full, wrong passwords, SFTP and S3."""
+import concurrent.futures
 import contextlib
 import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -58,16 +60,19 @@ def goes_on(data):
 
 
 @contextlib.contextmanager
-def slow_capture(lab):
-    """While the service is paused, rsync waits."""
-    script = ('#!/bin/sh\nwhile grep -q ") T " /proc/%d/stat; do sleep 0.05; done\nexec %s "$@"\n'
-              % (lab.instance("counter")["pid"], shutil.which("rsync")))
-    pathlib.Path("/usr/local/bin/rsync").write_text(script)
-    os.chmod("/usr/local/bin/rsync", 0o755)
+def wrapped(program, first):
+    """The hosts run this shell command before that program. /usr/local/bin is the test's own."""
+    path = pathlib.Path("/usr/local/bin", program)
+    path.write_text('#!/bin/sh\n%s\nexec %s "$@"\n' % (first, shutil.which(program)))
+    path.chmod(0o755)
     try:
         yield
     finally:
-        os.unlink("/usr/local/bin/rsync")
+        path.unlink()
+
+
+def slow_capture(lab):
+    return wrapped("rsync", 'while grep -q ") T " /proc/%d/stat; do sleep 0.05; done' % lab.instance("counter")["pid"])
 
 
 def writes_through_mmap_are_captured(lab):
@@ -121,6 +126,28 @@ def a_killed_daemon_completes_a_restore(lab):
     lab.kith("rm", "counter")
 
 
+def a_hanging_host_cancels_a_restore(lab):
+    """After the command has reported the host as down, its restore does not replace what was written meanwhile."""
+    lab.kith("apply", lab.bank("hangs", str(lab.target), "place: {require: {node.hostname: h2}}\n"))
+    status = lab.await_state("hangs", "ok")
+    expect("the snapshot's time", [s["time"] for s in lab.cluster.peers[0].ask("backups", "ls", "hangs")], [status["saved"]])
+    lab.refusal("no slot 7", "restore", "hangs/7")
+    pid, peer, gate = lab.instance("hangs")["pid"], lab.holder("hangs"), lab.directory / "gate"
+    with wrapped("restic", "until test -e %s; do sleep 0.1; done" % gate), concurrent.futures.ThreadPoolExecutor() as pool:
+        refused = pool.submit(lab.refusal, "its host is down", "restore", "hangs")
+        lab.await_state("hangs", "restoring")
+        peer.signal(signal.SIGSTOP)
+        try:
+            gate.touch()
+            refused.result()
+        finally:
+            peer.signal(signal.SIGCONT)
+    lab.cluster.wait_alive(60)
+    wait("the outcome", lambda: "cancelled" in lab.status("hangs")["result"], 60)
+    expect("the process", lab.instance("hangs")["pid"], pid)
+    lab.kith("rm", "hangs")
+
+
 def a_lost_repository_is_not_created_again(lab):
     """Neither a missing directory nor an empty one gets a new repository. An alert fires, and ends with the next backup."""
     lab.kith("apply", lab.bank("bank", "{to: %s, keep: 2}" % lab.target))
@@ -164,7 +191,8 @@ def replicas_share_a_repository(lab):
     lab.kith("apply", lab.bank("three", str(lab.target), "count: 3\n"))
     wait("all backups", lambda: [b["state"] for b in lab.cluster.peers[0].ask("backups", "three")] == ["ok"] * 3, 180)
     said = lab.kith("backups", "run", "three")
-    expect("the keys, and the snapshots in " + said, (len(os.listdir(lab.target / "three/keys")), len(re.findall(r"snapshot \w+\n", said))), (1, 3))
+    expect("the snapshots without a warning in " + said, len(re.findall(r"snapshot \w+\n", said)), 3)
+    expect("the repository's keys", len(os.listdir(lab.target / "three/keys")), 1)
     lab.refusal("one slot", "restore", "three", "--snapshot", "0")
     before = {i["slot"]: i["pid"] for i in lab.cluster.peers[0].ask("instances", "three")}
     lab.kith("restore", "three/1")
@@ -256,7 +284,7 @@ def main():
         cluster.start().wait_alive(60)
         lab.kith("backups", "init")
         steps = [writes_through_mmap_are_captured, a_pause_is_bounded_and_fails_no_check, a_killed_daemon_leaves_nothing_paused,
-                 a_killed_daemon_completes_a_restore, a_lost_repository_is_not_created_again,
+                 a_killed_daemon_completes_a_restore, a_hanging_host_cancels_a_restore, a_lost_repository_is_not_created_again,
                  wrong_passwords_commands_and_damage_change_nothing, replicas_share_a_repository, full_disks_are_reported,
                  sftp_is_a_target, s3_is_a_target]
         return story(*on(lab, *[s for s in steps if not sys.argv[2:] or s.__name__ in sys.argv[2:]]))

@@ -23,5 +23,8 @@ int kith_backup(struct kith *k)
         .path = bytes_str(here ? arena_printf(&k->mem, "%s/%s", here, path) : path)};
 
     free(here);
+    if (!strpbrk(path, "/.")) /* it looks like the name of a service */
+        kith_tell(
+            "this saves the registry. For the data of a service, use `kith backups run SERVICE`");
     return ask_and_show(k, WIRE_BACKUP, &request, WIRE_BACKED_UP, VIEW_ONE);
 }

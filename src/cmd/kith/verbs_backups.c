@@ -18,6 +18,7 @@
 #include <string.h>
 
 #define READ_MS ((int)(BACKUP_READ_TIME / KITH_MS) + 5000)
+#define DOWN_US (2 * BACKUP_SILENCE) /* by then the host has given up, too */
 
 static struct bytes optional(const char *text)
 {
@@ -102,7 +103,11 @@ static int set_password(struct kith *k, const char *path, bool is_set)
         status = kith_failed("cannot read %s: %s", path,
                              r < 0 ? strerror(-r) : "it is empty or too large");
     if (status == KITH_DONE && is_set)
-        kith_tell("the secret " BACKUP_PASSWORD_SECRET " is set already, and was left unchanged");
+        kith_tell(
+            "the secret " BACKUP_PASSWORD_SECRET
+            " is set already, and was left unchanged. It cannot be compared with the file. If that is another password, `kith secret set " BACKUP_PASSWORD_SECRET
+            " %s` sets it",
+            path);
     else if (status == KITH_DONE)
         status = secrets_set(k, bytes_str(BACKUP_PASSWORD_SECRET), buf_bytes(&password));
     buf_deinit(&password);
@@ -152,7 +157,7 @@ static const char *why_lost(const struct backup_info *info, const struct ulid *i
     if (ulid_equal(&info->request, id) && info->outcome != BACKUP_OUTCOME_PENDING)
         return NULL;
     if (info->state == BACKUP_STATE_UNAVAILABLE)
-        return "its host is down";
+        return "its host is down. A restore is cancelled, unless it was already replacing the data; `kith backups -o wide` shows which when the host is back";
     return is_late && !ulid_equal(&info->request, id)
                ? "its host has not accepted the request, or a later one has replaced it"
                : NULL;
@@ -169,6 +174,17 @@ static bool has_ended(const struct backup_list *all, struct target target, const
             return false;
     }
     return true;
+}
+
+static bool has_lost_host(const struct backup_list *all, struct target target,
+                          const struct ulid *id)
+{
+    for (uint32_t i = 0; i < all->backups_n; i++) {
+        if (is_meant(&all->backups[i], target) &&
+            why_lost(&all->backups[i], id, /* is_late= */ false))
+            return true;
+    }
+    return false;
 }
 
 static int report(struct kith *k, const struct backup_list *all, struct target target,
@@ -206,7 +222,7 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
                             const struct ulid *id)
 {
     struct target target = target_of(k);
-    kith_time began_us = ask_now();
+    kith_time began_us = ask_now(), up_us = began_us;
     int status = KITH_DONE, timeout_ms = ask_timeout_ms(k, INT_MAX);
 
     if (args_has(&k->args, FLAG_DETACH))
@@ -221,7 +237,11 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
 
         if (!all)
             break;
-        if (has_ended(all, target, id, ask_now() > began_us + BACKUP_ACCEPT_MS * KITH_MS))
+        bool is_down = has_lost_host(all, target, id);
+
+        up_us = is_down ? up_us : ask_now();
+        if ((!is_down || ask_now() > up_us + DOWN_US) &&
+            has_ended(all, target, id, ask_now() > began_us + BACKUP_ACCEPT_MS * KITH_MS))
             return report(k, all, target, id);
         ask_pause();
     }

@@ -337,6 +337,8 @@ static void backup_volume_needs(struct needs *n, struct bytes service)
     const struct service *s = catalog_find(c, service);
     const struct service_spec *spec = s ? service_spec(c, s) : NULL;
 
+    if (!spec)
+        return;
     VOLUME_MOUNTS_FOREACH (m, spec) {
         if (!m->read_only)
             needs_volume(n, arena_bytes(&n->mem, m->volume), spec->stack.name);

@@ -92,22 +92,28 @@ static int64_t retry_ms(const struct backup_spec *backup, uint32_t failures)
     return wait_ms < backup->every_ms ? wait_ms : backup->every_ms;
 }
 
+bool backup_is_elsewhere(const struct service *s, const struct backup_spec *backup,
+                         const struct backup_status_row *status)
+{
+    struct arena mem = {0};
+    uint64_t hash = hash64(backup_target_repository(backup->to, s->row.name, &mem));
+
+    arena_deinit(&mem);
+    return status->repository != hash;
+}
+
 int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup,
                        const struct backup_status_row *status, int64_t now_ms)
 {
-    struct arena mem = {0};
-    bool elsewhere =
-        status->repository != hash64(backup_target_repository(backup->to, s->row.name, &mem));
     int64_t last_ms = status->failures ? status->failed_ms : status->saved_ms;
 
-    arena_deinit(&mem);
     if (last_ms > now_ms + SKEW_MS) /* a clock was wrong */
         return now_ms;
     if (status->failures)
         return ulid_equal(&status->failed_version, &s->row.spec)
                    ? last_ms + retry_ms(backup, status->failures)
                    : now_ms;
-    return elsewhere ? now_ms : last_ms + backup->every_ms;
+    return backup_is_elsewhere(s, backup, status) ? now_ms : last_ms + backup->every_ms;
 }
 
 uint64_t backup_age_ms(const struct service *s, const struct backup_status_row *status,

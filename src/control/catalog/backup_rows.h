@@ -15,7 +15,9 @@
 #define BACKUP_STATUS    's' /* the first byte of a key */
 #define BACKUP_REQUEST   'r'
 #define BACKUP_ACCEPT_MS (60 * 1000) /* a request expires after this time */
-#define BACKUP_GRACE_MS  (5 * 60 * 1000)
+/* A restore is cancelled if its host cannot reach the client's host for so long before the download ends. */
+#define BACKUP_SILENCE  (10 * KITH_SEC)
+#define BACKUP_GRACE_MS (5 * 60 * 1000)
 
 /* Whether its slots have data directories that count. Only those have a lineage. */
 bool backup_has_directory(const struct service_spec *spec);
@@ -42,6 +44,9 @@ bool backup_request_of(struct backup_request_row *ret, const struct turn *t,
 struct backup_source backup_source_of(const struct backup_spec *backup, struct bytes service,
                                       struct arena *mem);
 
+/* The service's present repository has no backup of this slot, as far as the cluster knows. */
+bool backup_is_elsewhere(const struct service *s, const struct backup_spec *backup,
+                         const struct backup_status_row *status);
 /* When the next backup is due, by the wall clock. */
 int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup,
                        const struct backup_status_row *status, int64_t now_ms);

@@ -60,6 +60,8 @@ static bool vet_backup(const struct service_spec *spec, struct buf *why)
 
     if (wrong)
         buf_printf(why, "backup.to %s", wrong);
+    else if (spec->backup->every_ms < BACKUP_EVERY_MIN_MS)
+        buf_printf(why, "backup.every is at least %u ms", BACKUP_EVERY_MIN_MS);
     else if (volumes_n > BACKUP_VOLUMES_MAX)
         buf_printf(why, "a backup covers at most %u volumes", BACKUP_VOLUMES_MAX);
     else if (!volumes_n && !backup_has_directory(spec))

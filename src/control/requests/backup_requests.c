@@ -14,6 +14,8 @@
 #define LISTS_SNAPSHOTS (UINT64_C(1) << 62)
 #define READS_SECRETS   (UINT64_C(1) << 61)
 
+#define READERS_MAX 4u /* restic needs about 100 MiB to derive its key */
+
 struct asking {
     struct reads *reads;
     struct context *c;
@@ -100,6 +102,26 @@ static bool put_request(struct asking *a, const struct service *s, const struct 
     return r == 0 || REFUSE(a, NOT_READY, "this host cannot write now: check its clock");
 }
 
+/* A client asks again after NOT_READY, which covers the moment in which a service starts on a new host. */
+static bool has_no_data(struct asking *a, const struct service *s, struct bytes slot,
+                        uint32_t slots_n)
+{
+    const struct service_spec *spec = service_spec(&a->c->catalog, s);
+    struct bytes names[BACKUP_PARTS_MAX];
+
+    if (slots_n)
+        return REFUSE(a, REJECTED,
+                      BYTES_FMT " has no slot " BYTES_FMT " with data: `kith backups " BYTES_FMT
+                                "` lists them",
+                      BYTES_ARG(s->row.name), BYTES_ARG(slot), BYTES_ARG(s->row.name));
+    if (!backup_has_directory(spec) && !backup_volume_names(spec, names))
+        return REFUSE(a, REJECTED, BYTES_FMT " has no data directory and no writable volume",
+                      BYTES_ARG(s->row.name));
+    return REFUSE(a, NOT_READY,
+                  BYTES_FMT " has not started on any host yet, so its data have no place",
+                  BYTES_ARG(s->row.name));
+}
+
 /* All slots get the request, or none. */
 static bool ask_hosts(struct asking *a, const struct service *s, struct bytes slot,
                       struct backup_request_row request)
@@ -109,14 +131,12 @@ static bool ask_hosts(struct asking *a, const struct service *s, struct bytes sl
 
     if (ulid_is_zero(&request.id))
         request.id = turn_ulid(a->t);
+    request.node = a->c->self;
     request.until_ms = a->t->wall_us / KITH_MS + BACKUP_ACCEPT_MS;
     while (slot.len && first < n && !bytes_equal(all[first].slot_name, slot))
         first++;
     if (first == n)
-        return REFUSE(a, REJECTED,
-                      BYTES_FMT "%s" BYTES_FMT
-                                " has no data directory or writable volume yet: start it first",
-                      BYTES_ARG(s->row.name), slot.len ? "/" : "", BYTES_ARG(slot));
+        return has_no_data(a, s, slot, n);
     if (slot.len)
         n = first + 1;
     if (request.snapshot.len && n - first > 1)
@@ -182,6 +202,13 @@ static bool read_repository(struct asking *a, enum backup_task task,
                             const struct backup_source *source)
 {
     struct backup_order order = {.task = task};
+    uint32_t readers = 0;
+
+    for (uint32_t k = 0; k < a->reads->count; k++)
+        readers += a->reads->waits[k].patience_us == BACKUP_READ_TIME &&
+                   ulid_is_zero(&a->reads->waits[k].node);
+    if (readers >= READERS_MAX)
+        return REFUSE(a, BUSY, "this host is reading too many repositories: try again");
     const char *wrong = backup_order_open(&order, a->c, a->t, source, &a->mem);
 
     if (!wrong && reads_add(a->reads, a->c, a->t, &a->wait))

@@ -33,18 +33,22 @@ static enum backup_state state_of(const struct listing *l, const struct service 
         return BACKUP_STATE_OVERDUE;
     if (status->activity == BACKUP_ACTIVITY_SAVING)
         return BACKUP_STATE_RUNNING;
-    return status->saved_ms ? BACKUP_STATE_OK : BACKUP_STATE_PENDING;
+    return backup_is_elsewhere(s, backup, status) ? BACKUP_STATE_PENDING : BACKUP_STATE_OK;
 }
 
-static struct bytes message_of(struct listing *l, const struct service_spec *spec,
+static struct bytes message_of(struct listing *l, const struct service *s,
                                const struct backup_status_row *status)
 {
+    const struct service_spec *spec = service_spec(&l->c->catalog, s);
     const struct mount_spec *path = hold_host_path(spec);
     const char *text = NULL;
 
     if (status->message.len || !spec->backup)
         return spec->backup ? status->message : (struct bytes){0};
-    if (path)
+    if (status->saved_ms && backup_is_elsewhere(s, spec->backup, status))
+        text =
+            "the last backup is at the former target, or under the former name, which --from reads";
+    else if (path)
         text = arena_printf(&l->mem, "the host path " BYTES_FMT " is not backed up",
                             BYTES_ARG(path->host));
     else if (!status->saved_ms && status->activity == BACKUP_ACTIVITY_IDLE)
@@ -76,7 +80,7 @@ static struct backup_info describe(struct listing *l, const struct service *s,
         .next_ms = spec->backup ? backup_next_ms(s, spec->backup, status, now_ms) : 0,
         .snapshot = status->snapshot,
         .paused_ms = status->paused_ms,
-        .message = message_of(l, spec, status),
+        .message = message_of(l, s, status),
         .request = status->request,
         .outcome = status->outcome,
         .result = status->outcome == BACKUP_OUTCOME_PENDING ? (struct bytes){0} : status->result};

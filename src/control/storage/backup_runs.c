@@ -16,6 +16,7 @@
 
 #define STATUS_KEPT_MS  (INT64_C(400) * 24 * 3600 * 1000) /* the row outlives its service */
 #define SWEEP_WORKSPACE "sweep"
+#define AFTER_START     (15 * KITH_SEC)
 
 enum step {
     STEP_IDLE,
@@ -39,9 +40,11 @@ struct backup_run {
     struct buf why, result; /* of the last task */
     kith_time began_us;
     uint64_t subject;    /* subject_of() at the start; 0: a former daemon has started it */
-    int64_t captured_ms; /* the backup has the data of this time */
+    int64_t captured_ms; /* the backup has nothing that was written later */
     uint32_t paused_ms;
     bool prunes;
+    struct ulid client; /* of a restore: the host that was asked, */
+    kith_time heard_us; /* and when that was last seen alive */
 };
 
 /* One look at one slot. */
@@ -273,7 +276,7 @@ static void prepare(struct visit *v, bool force)
     struct backup_source source = backup_source_of(backup, v->service->row.name, v->mem);
     struct backup_order order = order_of(v, BACKUP_TASK_PREPARE);
     const char *wrong = backup_order_open(&order, v->c, v->t, &source, v->mem);
-    struct local *i = backup->before.argv_n ? healthy_instance(v) : NULL;
+    struct local *i = backup->before.argv_n && should_run(v) ? healthy_instance(v) : NULL;
 
     order.may_create = v->is_first && (force || !v->has_repository);
     order.may_differ = force || v->status.restored;
@@ -290,7 +293,6 @@ static void prepare(struct visit *v, bool force)
     if (!wrong && wire_check(&hook_spec_struct, &order.before, &(struct wire_error){0}))
         wrong = "an argument of the command under `before` is too long";
     begin(v, STEP_PREPARE, BACKUP_ACTIVITY_SAVING);
-    v->run->captured_ms = v->now_ms;
     v->run->paused_ms = 0;
     send_order(v, STEP_PREPARE, &order, wrong);
 }
@@ -317,7 +319,6 @@ static void capture(struct visit *v)
     order.instances = ids;
     order.pause_ms = v->spec->backup->pause_ms;
     v->c->data_lock = lock;
-    v->run->captured_ms = v->now_ms;
     send_order(v, STEP_CAPTURE, &order, /* wrong= */ NULL);
 }
 
@@ -329,6 +330,7 @@ static void upload(struct visit *v)
 
     if (!wrong && (v->scope->slot.len == SLOT_NODE_LEN || slot_number(&v->scope->slot) == 0))
         wrong = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
+    order.at_ms = v->run->captured_ms = v->now_ms;
     order.keep = v->spec->backup->keep;
     order.prune = v->run->prunes =
         v->status.pruned_ms && v->now_ms - BACKUP_PRUNE_MS >= v->status.pruned_ms;
@@ -371,6 +373,9 @@ static bool is_due(const struct visit *v)
         (!v->is_first && !v->has_repository) ||
         v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms))
         return false;
+    /* A host that has just returned may not have heard yet that its data were replaced. */
+    if (v->status.saved_ms && v->t->now_us < v->c->started_us + AFTER_START)
+        return false;
     /* A database that is still initialising has nothing to lose. */
     if ((backup->before.argv_n || !v->status.saved_ms) && should_run(v) && !healthy_instance(v))
         return false;
@@ -389,7 +394,23 @@ static void fetch(struct visit *v, const struct backup_request_row *request)
     order.snapshot = request->snapshot;
     order.at_ms = request->at_ms;
     begin(v, STEP_FETCH, BACKUP_ACTIVITY_FETCHING);
+    v->run->client = request->node;
+    v->run->heard_us = v->t->now_us;
     send_order(v, STEP_FETCH, &order, wrong);
+}
+
+/* The operator has seen the restore fail, and the service may have been in use again since. */
+static void watch_client(struct visit *v)
+{
+    struct backup_run *run = v->run;
+
+    if (v->t->now_us - run->heard_us > BACKUP_SILENCE) {
+        backup_order_cancel(v->t, bytes_str(run->workspace));
+        run->number = 0;
+        fail(v, "it was cancelled because a host was unreachable; the data are unchanged");
+    } else if (node_lives(&v->c->catalog, &run->client)) {
+        run->heard_us = v->t->now_us;
+    }
 }
 
 /* The result is written now, so that a restarted daemon can report it. */
@@ -433,6 +454,8 @@ static void replaced(struct visit *v)
     report(v, "restored", what);
     v->status.restored = true;
     v->status.failed_version = (struct ulid){0}; /* a backup that was refused is due again */
+    if (v->status.failures)
+        v->status.message = bytes_str("the data were restored; a new backup follows");
     finish(v, BACKUP_OUTCOME_SUCCEEDED,
            arena_printf(v->mem, "%s; the former data are in " BYTES_FMT " on " BYTES_FMT, what,
                         BYTES_ARG(result_of(v).text),
@@ -532,6 +555,8 @@ static void visit_slot(struct visit *v)
         resume(v);
     else if (v->run->step == STEP_IDLE && busy)
         finish(v, BACKUP_OUTCOME_FAILED, "the service has moved to another host meanwhile");
+    if (v->run->step == STEP_FETCH)
+        watch_client(v);
     if (v->run->step != STEP_IDLE && !v->run->number)
         advance(v);
     if (asked && v->run->step < STEP_FETCH)
@@ -544,14 +569,11 @@ static void visit_slot(struct visit *v)
 
 static bool has_repository(const struct visit *v, const struct backup_scope *scopes, uint32_t n)
 {
-    if (!v->spec->backup)
-        return false;
-    uint64_t hash =
-        hash64(backup_source_of(v->spec->backup, v->service->row.name, v->mem).repository);
+    for (uint32_t k = 0; v->spec->backup && k < n; k++) {
+        struct backup_status_row status =
+            backup_status_of(v->t->state, &v->service->id, &scopes[k].slot, v->mem);
 
-    for (uint32_t k = 0; k < n; k++) {
-        if (backup_status_of(v->t->state, &v->service->id, &scopes[k].slot, v->mem).repository ==
-            hash)
+        if (!backup_is_elsewhere(v->service, v->spec->backup, &status))
             return true;
     }
     return false;

@@ -38,7 +38,8 @@ def backups_stay_with_their_team(teams):
     target = pathlib.Path(teams.cluster.folder, "backups")
     target.mkdir()
     teams.must(None, "secret", "set", "backup-password", text="of the administrator")
-    teams.applies(None, *({"service": name, **SLEEP, "data": "state", "user": "auto", "backup": str(target)} for name in ("a-kept", "b-kept")))
+    kept = {**SLEEP, "data": "state", "user": "auto", "backup": str(target)}
+    teams.applies(None, {"service": "a-kept", **kept}, {"service": "b-kept", **kept})
     wait("both backups", lambda: teams.must(None, "backups").count(" ok ") == 2, 180)
     for words in (["backups", "b-kept"], ["backups", "ls", "b-kept"], ["backups", "ls", "a-kept", "--from", "b-kept"],
                   ["backups", "run", "b-kept"], ["restore", "b-kept"], ["restore", "a-kept", "--from", "b-kept"],
