@@ -96,16 +96,16 @@ def write_image(folder: str, tag: str, layers: list[bytes], config: dict[str, An
 class Registry:
     """Debian's docker-registry, on one loopback address."""
 
-    def __init__(self, folder: str, addr: str, htpasswd: str = "") -> None:
+    def __init__(self, directory: str, addr: str, htpasswd: str = "") -> None:
         """With `htpasswd`, the path of such a file, every request needs a login."""
         self.addr = addr
-        self.folder = os.path.join(folder, "registry")
-        self.log = os.path.join(folder, "registry.log")
+        self.directory = os.path.join(directory, "registry")
+        self.log = os.path.join(directory, "registry.log")
         program = shutil.which("docker-registry") or fetched(["docker-registry"], "usr/bin/docker-registry")
-        os.makedirs(self.folder)
-        config = os.path.join(folder, "registry.yml")
+        os.makedirs(self.directory)
+        config = os.path.join(directory, "registry.yml")
         with open(config, "w", encoding="utf-8") as f:
-            f.write("version: 0.1\nstorage: {filesystem: {rootdirectory: %s}}\nhttp: {addr: '%s'}\n" % (self.folder, addr))
+            f.write("version: 0.1\nstorage: {filesystem: {rootdirectory: %s}}\nhttp: {addr: '%s'}\n" % (self.directory, addr))
             if htpasswd:
                 f.write("auth: {htpasswd: {realm: test, path: %s}}\n" % htpasswd)
         with open(self.log, "wb") as out:

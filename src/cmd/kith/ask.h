@@ -21,7 +21,7 @@ struct ask {
 /* One attempt; says nothing. `request` is the struct of `kind`, within its bounds. */
 struct ask ask_once(struct kith *k, enum wire_kind kind, const void *request, int timeout_ms);
 
-/* Whether the host refused only for now. */
+/* Whether the refusal is temporary, so that the request can be repeated. */
 bool ask_is_busy(const struct ask *a);
 
 /* Asks until the time-out; returns the answer of the expected kind, or NULL: then what is wrong has been said on

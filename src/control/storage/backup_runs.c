@@ -174,7 +174,9 @@ static void fail(struct visit *v, const char *why)
                restores ? "restore" : "backup", BYTES_ARG(v->service->row.name),
                BYTES_ARG(v->scope->slot_name), why);
     if (restores || !v->status.failures)
-        report(v, restores ? "restore-failed" : "backup-failed", "`kith backups` shows the reason");
+        report(v, restores ? "restore-failed" : "backup-failed",
+               restores ? "`kith backups -o wide` shows the reason"
+                        : "`kith backups` shows the reason");
     if (!restores) {
         v->status.failures += v->status.failures < UINT32_MAX;
         v->status.failed_ms = v->now_ms;
