@@ -20,7 +20,8 @@ from instructions import callgrind, count_inputs, take_dump  # noqa: E402
 RELEASE = os.environ.get("KITH_RELEASE") or os.path.join(ROOT, "build")  # valgrind cannot run a sanitized program
 WORD = sys.argv[2] if len(sys.argv) > 2 else ""
 RATIO_MAX = 12
-DOUBTFUL = 10.5  # from this ratio on, a route is measured again
+DOUBTFUL = 10.5  # from this ratio on, a case is measured again
+PARSER_ROUNDS = 6
 # A smaller growth counts as this much, or noise would decide. The daemon's count includes its timers and threads.
 PARSER_NOISE, ROUTE_NOISE = 2000, 100000
 IDLE = 500000  # instructions between two dumps
@@ -61,6 +62,12 @@ def replay(target):
     return path
 
 
+def least_counts(program, function, inputs):
+    """malloc may sort what earlier inputs have freed, which only adds. So each input is repeated, and its least count is used."""
+    counts = count_inputs(program, function, [data for data in inputs for _ in range(PARSER_ROUNDS)])
+    return [min(counts[k:k + PARSER_ROUNDS]) for k in range(0, len(counts), PARSER_ROUNDS)]
+
+
 def parsers_are_linear():
     results = []
     for target, functions in PARSERS.items():
@@ -69,6 +76,8 @@ def parsers_are_linear():
             counts = count_inputs(replay(target), function, inputs)
             for k, (name, _, _) in enumerate(cases):
                 three = counts[4 * k + 1:4 * k + 4]
+                if ratio(three, PARSER_NOISE) > DOUBTFUL:
+                    three = least_counts(replay(target), function, inputs[4 * k + 1:4 * k + 4])
                 found = ratio(three, PARSER_NOISE) if min(three) else float("inf")  # else the function was not called
                 results.append((found, "%s%s: %s" % (target, "" if function == WHOLE else " " + function, name), three))
     judge(results)
