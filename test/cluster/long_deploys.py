@@ -81,6 +81,8 @@ def no_request_fails():
         results = [(site, result) for site, loop in loops for result in loop.results]
         print("  %d requests and sessions saw %d versions" % (len(results), len({r for _, r in results}) - 1))
         expect("failures with seed %d" % SEED, [one for one in results if one[1].startswith("!")], [])
+        for service in NAMES.values():  # a failure then shows which version was rolled back, and why
+            print("  %s: %s" % (service, lab.peers[0].ask("rollout", service)["versions"][:5]))
         expect("the last version", {lab.fetch(*site) for site in sites}, {"last"})
 
 

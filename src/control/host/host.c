@@ -256,6 +256,7 @@ static void run_idle(struct place *place, struct locals *locals, struct context 
     if (i->state != INSTANCE_STATE_PENDING) {
         if (!local_take_spec(c, t, i))
             return;
+        i->done = false; /* else its last exit would count as the result of what it is to run now */
         restart_forget(&i->history);
         i->retry_us = t->now_us;
         if (!admission_neighbours(locals, c, i) || !admission_admit(locals, c, i)) {

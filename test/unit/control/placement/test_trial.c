@@ -1,9 +1,11 @@
 /* What becomes of a new version; how it takes one instance at most: test_rolling.c. */
 #include "control/placement/trial.h"
 
+#include "base/rng.h"
 #include "control/catalog/versions.h"
 #include "world.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "test.h"
@@ -412,6 +414,78 @@ static void test_the_file_says_how_long_or_never(void **state)
     world_free(w);
 }
 
+/* As a Compose file gives it by default: an instance that exits is not restarted. */
+static void deploy(struct world *w, const char *mode)
+{
+    struct service_spec spec = world_mode("s-api", 2, mode);
+
+    spec.stack = (struct stack_member){.name = bytes_str("s"), .service = bytes_str("api")};
+    spec.on_exit = ON_EXIT_NEVER;
+    spec.stop.grace_ms = 30000;
+    spec.rollback_ms = 20000;
+    spec.min_up_ms = 1000;
+    apply(w, spec);
+}
+
+static bool only_runs(struct world *w, const char *env)
+{
+    return world_with(w, "s-api", env) == 2 && world_running(w, "s-api") == 2;
+}
+
+static void test_an_exit_does_not_count_against_the_next_version(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    deploy(w, "crash");
+    world_run(w, 5 * KITH_SEC);
+    deploy(w, "fixed");
+    world_run(w, KITH_MIN);
+    assert_true(only_runs(w, "MODE=fixed"));
+    assert_false(is_told(w, "service-back"));
+    world_free(w);
+}
+
+/* Good and bad versions and rollbacks meet each other at any step, and some instances ignore their stop signal. */
+static void overlap_deploys(uint64_t seed)
+{
+    static const char *const kinds[] = {"good", "good", "good", "sick", "crash", NULL};
+    struct world *w = world_new(3);
+    struct rng rng;
+    char mode[16];
+
+    rng_seed(&rng, seed);
+    deploy(w, "first");
+    world_until(w, world_healthy(w, 0, "s-api") == 2, 10 * KITH_SEC);
+    for (unsigned k = 0; k < 5; k++) {
+        const char *kind = kinds[rng_below(&rng, sizeof(kinds) / sizeof(*kinds))];
+
+        world_trait(w, "s-api", rng_below(&rng, 2) ? TRAIT_DEAF : 0);
+        if (kind) {
+            snprintf(mode, sizeof(mode), "%s-%u", kind, k);
+            deploy(w, mode);
+        } else {
+            world_change(w, 0, COMMAND_KIND_ROLLBACK, "s-api", 0, /* cascade= */ false);
+        }
+        kith_time pause = (kith_time)rng_below(&rng, 1000);
+
+        world_run(w, pause * (rng_below(&rng, 2) ? 2000 : 50));
+    }
+    world_trait(w, "s-api", 0);
+    deploy(w, "last");
+    world_run(w, 2 * KITH_MIN);
+    if (!only_runs(w, "MODE=last"))
+        fail_msg("seed %llu: the last version does not run", (unsigned long long)seed);
+    world_free(w);
+}
+
+static void test_a_good_version_stays_after_overlapping_deploys(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 400; seed++)
+        overlap_deploys(seed);
+}
+
 static void test_a_person_goes_back_and_forth(void **state)
 {
     (void)state;
@@ -520,6 +594,8 @@ int main(void)
         cmocka_unit_test(test_what_comes_next_starts_at_once),
         cmocka_unit_test(test_what_was_good_once_never_goes_back),
         cmocka_unit_test(test_the_file_says_how_long_or_never),
+        cmocka_unit_test(test_an_exit_does_not_count_against_the_next_version),
+        cmocka_unit_test(test_a_good_version_stays_after_overlapping_deploys),
         cmocka_unit_test(test_a_person_goes_back_and_forth),
         cmocka_unit_test(test_the_version_it_went_back_to_can_be_applied),
         cmocka_unit_test(test_it_goes_back_as_far_as_it_must),
