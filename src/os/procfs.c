@@ -225,6 +225,24 @@ enum procfs_motion procfs_motion_of(pid_t pid)
     return motion;
 }
 
+/* A missing line counts as a set with all signals. */
+static bool is_in_signal_set(const char *status, const char *label, int signal)
+{
+    const char *line = strstr(status, label);
+    return line == NULL || (strtoull(line + strlen(label), NULL, 16) >> (signal - 1) & 1);
+}
+
+enum procfs_disposition procfs_disposition_of(pid_t pid, int signal)
+{
+    char path[64], status[4096];
+    snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
+    if (signal < 1 || signal > 64 || read_file(path, status, sizeof status) <= 0 ||
+        is_in_signal_set(status, "\nSigBlk:", signal) ||
+        is_in_signal_set(status, "\nShdPnd:", signal))
+        return PROCFS_HELD;
+    return is_in_signal_set(status, "\nSigCgt:", signal) ? PROCFS_CAUGHT : PROCFS_UNHANDLED;
+}
+
 int procfs_signal_descendants(int number, pid_t but_group)
 {
     int heard = 0;

@@ -61,6 +61,14 @@ enum procfs_motion {
 
 enum procfs_motion procfs_motion_of(pid_t pid);
 
+enum procfs_disposition {
+    PROCFS_UNHANDLED, /* the signal is ignored, or has its default action */
+    PROCFS_HELD,      /* it is blocked or pending, or that is not known */
+    PROCFS_CAUGHT,    /* the process has a handler, and does not block it */
+};
+
+enum procfs_disposition procfs_disposition_of(pid_t pid, int signal);
+
 /*
  * Sends SIGKILL to all processes that belong to an instance: those in kith-run's session (0: not
  * known), and those in whose environment stands `marker` (NAME=VALUE). Never to the caller itself.

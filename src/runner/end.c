@@ -40,14 +40,37 @@ static void kill_all(struct end *e, kith_time now_us)
     e->kill_us = now_us + e->again_us;
 }
 
+/* A handler may be installed just before the signal arrives, or be removed by it. So both sides are checked. */
+static void signal_container(struct end *e, int signal)
+{
+    bool unhandled = procfs_disposition_of(e->first, signal) == PROCFS_UNHANDLED;
+    kill(e->first, signal);
+    e->dropped = unhandled && procfs_disposition_of(e->first, signal) == PROCFS_UNHANDLED;
+}
+
+/* Returns when to check again. */
+static kith_time repeat_dropped(struct end *e, kith_time now_us)
+{
+    if (!e->dropped || e->first_ended || e->killing || now_us >= e->until_us)
+        return KITH_NEVER;
+    if (procfs_disposition_of(e->first, e->signal) != PROCFS_CAUGHT)
+        return now_us + END_HANDLER_US;
+    e->dropped = false;
+    kill(e->first, e->signal);
+    return KITH_NEVER;
+}
+
 static void ask(struct end *e, int signal, enum end_by by, kith_time now_us)
 {
     bool group = is_for_group(signal);
     /* A restarted kithd asks once more, and for many programs a second signal means "unfinished, at once". */
     if (by == END_BY_KITHD && now_us < e->until_us)
         return;
-    if (by != END_BY_SYSTEM)
-        kill(group && !e->boxed ? -e->first : e->first, signal);
+    e->dropped = false;
+    if (by != END_BY_SYSTEM && e->boxed)
+        signal_container(e, signal);
+    else if (by != END_BY_SYSTEM)
+        kill(group ? -e->first : e->first, signal);
     e->signal = signal;
     e->rest_told = by == END_BY_SYSTEM;
     e->until_us = now_us + grace_us(e);
@@ -91,12 +114,12 @@ void end_first(struct end *e)
 
 kith_time end_time(struct end *e)
 {
-    kith_time now_us = clock_now_us(), at_us = KITH_NEVER;
+    kith_time now_us = clock_now_us(), at_us = repeat_dropped(e, now_us);
     if (e->rest_us != 0 && now_us >= e->rest_us)
         tell_rest(e);
     if (e->kill_us != 0 && now_us >= e->kill_us)
         kill_all(e, now_us);
     if (e->rest_us != 0)
-        at_us = e->rest_us;
+        at_us = kith_time_min(at_us, e->rest_us);
     return e->kill_us != 0 ? kith_time_min(at_us, e->kill_us) : at_us;
 }

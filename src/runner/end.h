@@ -11,6 +11,8 @@
  *   - What has left that group (setsid) did so in order not to hear: whoever started it ends it, in the
  *     order it needs. It is told when the first process has ended, or half of the grace is over.
  *   - What the first process leaves behind keeps the rest of the grace.
+ *   - The kernel drops a signal to a container's process 1 that has no handler, as right after its start. Such a
+ *     process gets the signal again when it has installed one.
  * Ended without being asked: what is left is told TERM, and has END_LEFT_US.
  * Then everything is killed, again and again while any is left, ever more rarely.
  *
@@ -21,11 +23,12 @@
 #include "wire/gen/service.h"
 #include <sys/types.h>
 
-#define END_LEFT_US   (1 * KITH_SEC)
-#define END_GRACE_US  (10 * KITH_SEC) /* where nobody has said how long */
-#define END_SPARE_US  (1 * KITH_SEC)  /* kithd, which says why it kills, is to be first */
-#define END_AGAIN_US  (10 * KITH_MS)  /* to the second kill, then twice as long each time, */
-#define END_SELDOM_US (5 * KITH_SEC)  /* up to this */
+#define END_LEFT_US    (1 * KITH_SEC)
+#define END_GRACE_US   (10 * KITH_SEC) /* where nobody has said how long */
+#define END_SPARE_US   (1 * KITH_SEC)  /* kithd, which says why it kills, is to be first */
+#define END_AGAIN_US   (10 * KITH_MS)  /* to the second kill, then twice as long each time, */
+#define END_SELDOM_US  (5 * KITH_SEC)  /* up to this */
+#define END_HANDLER_US (100 * KITH_MS) /* between checks for that handler */
 
 enum end_by {
     END_BY_KITHD,
@@ -42,6 +45,7 @@ struct end { /* a zeroed one with `first` is valid */
     bool boxed;              /* it is process 1 of a container, and the only one to get signals */
     bool first_ended, killing;
     int signal;         /* that it was last asked to end with; 0: never */
+    bool dropped;       /* by the kernel: the first process had no handler for it */
     bool rest_told;     /* so was what has left the first one's group */
     kith_time until_us; /* the grace of that */
     kith_time rest_us;  /* when the rest is told at the latest; 0: not planned */

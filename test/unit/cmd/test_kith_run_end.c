@@ -4,6 +4,7 @@
 #include "os/clock.h"
 #include "runner/end.h"
 #include <signal.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -69,12 +70,95 @@ static void who_cannot_be_killed_costs_ever_less(void **state)
     assert_int_equal(former_us, END_SELDOM_US);
 }
 
+static volatile sig_atomic_t signals;
+
+static void count_signal(int number)
+{
+    (void)number;
+    signals++;
+}
+
+/* Each byte from the test installs a handler, and is answered with the number of signals so far. Until then SIGTERM is
+ * dropped, as the kernel does for process 1. */
+static void answer_with_signal_count(int fd)
+{
+    char byte = 0;
+
+    signal(SIGTERM, SIG_IGN);
+    while (write(fd, &byte, 1) == 1 && read(fd, &byte, 1) == 1) {
+        sigaction(SIGTERM, &(struct sigaction){.sa_handler = count_signal, .sa_flags = SA_RESTART},
+                  NULL);
+        byte = (char)signals;
+    }
+    _exit(0);
+}
+
+static struct end begin_container(int *ret_fd)
+{
+    struct end e = {.stop = {.signal = SIGTERM, .grace_ms = 60000}, .boxed = true};
+    int pair[2];
+    char ready;
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
+    e.first = fork();
+    assert_true(e.first >= 0);
+    close(pair[e.first ? 1 : 0]);
+    if (e.first == 0)
+        answer_with_signal_count(pair[1]);
+    assert_int_equal(read(pair[0], &ready, 1), 1);
+    *ret_fd = pair[0];
+    return e;
+}
+
+static int signals_of(int fd)
+{
+    char byte = 0;
+
+    assert_int_equal(write(fd, &byte, 1), 1);
+    assert_int_equal(read(fd, &byte, 1), 1);
+    return byte;
+}
+
+static void a_container_gets_its_stop_signal_once_it_has_a_handler(void **state)
+{
+    (void)state;
+    int fd;
+    struct end e = begin_container(&fd);
+
+    end_signal(&e, SIGTERM, END_BY_KITHD);
+    assert_true(end_time(&e) <= clock_now_us() + END_HANDLER_US);
+    assert_int_equal(signals_of(fd), 0);
+    assert_true(end_time(&e) == KITH_NEVER);
+    assert_int_equal(signals_of(fd), 1);
+    assert_true(end_time(&e) == KITH_NEVER);
+    assert_int_equal(signals_of(fd), 1);
+    close(fd);
+    assert_int_equal(end_of(&e), 0);
+}
+
+static void a_container_with_a_handler_gets_one_stop_signal(void **state)
+{
+    (void)state;
+    int fd;
+    struct end e = begin_container(&fd);
+
+    assert_int_equal(signals_of(fd), 0);
+    end_signal(&e, SIGTERM, END_BY_KITHD);
+    assert_int_equal(signals_of(fd), 1);
+    assert_true(end_time(&e) == KITH_NEVER);
+    assert_int_equal(signals_of(fd), 1);
+    close(fd);
+    assert_int_equal(end_of(&e), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_systemd_tells_everybody_is_not_told_twice),
         cmocka_unit_test(a_word_by_hand_is_passed_on_each_time),
         cmocka_unit_test(who_cannot_be_killed_costs_ever_less),
+        cmocka_unit_test(a_container_gets_its_stop_signal_once_it_has_a_handler),
+        cmocka_unit_test(a_container_with_a_handler_gets_one_stop_signal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
