@@ -32,6 +32,7 @@ configure_file(
 )
 install_data('systemd/kith.sysusers', rename: 'kith.conf', install_dir: 'lib/sysusers.d')
 install_data('debian/get-nats-server', install_dir: datadir / 'kith')
+install_data('../docs/openapi.yaml', install_dir: datadir / 'doc/kith')
 install_subdir('examples', install_dir: datadir / 'doc/kith')
 install_subdir('prometheus', install_dir: datadir / 'doc/kith/examples')
 install_subdir('grafana', install_dir: datadir / 'doc/kith/examples')

@@ -1,4 +1,5 @@
-# Kith's own HTTP API. scripts/lint/openapi.py holds it against the routes, test/cluster/test_api.py against what a peer answers.
+# Kith's own HTTP API. scripts/lint/openapi.py compares it with the routes, and test/cluster/test_api.py with the responses.
+# test/cluster/long_api_clients.py validates it and uses a generated client.
 openapi: 3.1.0
 info:
   title: Kith
@@ -302,7 +303,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '202':
           description: Accepted. The change is on disk, and takes effect asynchronously.
@@ -738,7 +739,7 @@ paths:
             application/json:
               schema:
                 type: array
-                items: {$ref: '#/components/schemas/Check'}
+                items: {$ref: '#/components/schemas/CheckResult'}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
@@ -1239,7 +1240,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '200':
           description: Success.
@@ -1322,6 +1323,7 @@ paths:
           content:
             text/event-stream:
               schema: {type: string, description: 'The event is begin, service, members, whole, happened, changed or end. The data follows the schema StreamData.'}
+              x-event-data: {$ref: '#/components/schemas/StreamData'}
         default: {$ref: '#/components/responses/Error'}
   /instances:
     get:
@@ -1459,7 +1461,7 @@ paths:
           description: The check has finished, whether it passed or not. Any change of state is on disk.
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/Check'}
+              schema: {$ref: '#/components/schemas/CheckResult'}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
@@ -1940,7 +1942,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '200':
           description: Success.
@@ -2081,7 +2083,7 @@ paths:
                 type: object
                 required: [lines, next]
                 properties:
-                  lines: {type: array, items: {type: object}, description: 'The lines, as described in docs/guides/secure/audit-log.md.'}
+                  lines: {type: array, items: {type: object, additionalProperties: true}, description: 'The lines, as described in docs/guides/secure/audit-log.md.'}
                   next: {type: [string, 'null'], description: Append this to the query to get the next page.}
         default: {$ref: '#/components/responses/Error'}
       security:
@@ -2641,7 +2643,7 @@ paths:
           description: The same format as `docker compose config --format json`.
           content:
             application/json:
-              schema: {type: object, required: [name, services]}
+              schema: {type: object, required: [name, services], additionalProperties: true}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
@@ -2721,7 +2723,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '200':
           description: Success.
@@ -3048,7 +3050,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '200':
           description: Success.
@@ -3312,7 +3314,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '200':
           description: Success.
@@ -3354,7 +3356,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '200':
           description: Success.
@@ -3471,7 +3473,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '200':
           description: Success.
@@ -3496,7 +3498,7 @@ paths:
           application/yaml:
             schema: {type: string}
           application/json:
-            schema: {type: object}
+            schema: {type: object, additionalProperties: true}
       responses:
         '200':
           description: Success.
@@ -3948,6 +3950,7 @@ paths:
           content:
             text/event-stream:
               schema: {type: string, description: 'The event is message, dropped or end. The data follows the schema MessageData.'}
+              x-event-data: {$ref: '#/components/schemas/MessageData'}
         default: {$ref: '#/components/responses/Error'}
   /backup:
     post:
@@ -4330,14 +4333,14 @@ components:
         started:
           type: [string, 'null']
           format: date-time
-        capacity: {type: object}
+        capacity: {type: object, additionalProperties: true}
         version:
           type: string
           description: The version of its daemon. Empty if it does not report one.
         clock_off_ms:
           type: integer
           description: How far its clock is ahead of most other hosts. Negative if it is behind, and 0 if within 30 s.
-        load: {type: object}
+        load: {type: object, additionalProperties: true}
         coord:
           type: [object, 'null']
           description: Its network coordinates, in microseconds. The distance between two hosts plus both heights estimates their round-trip time. Null while unknown.
@@ -4436,7 +4439,7 @@ components:
         counters: {$ref: '#/components/schemas/Counters'}
         topics:
           type: array
-          items: {type: object}
+          items: {type: object, additionalProperties: true}
       required: [id, name, cluster, version, incarnation, members_alive, members_known, uptime_ms, rows, digest, clock_ahead, clock_off_ms, counters,
         topics]
       additionalProperties: false
@@ -4476,7 +4479,7 @@ components:
         problem: {type: string, description: Why it is not at its count.}
         runs_in: {type: string, description: 'The cluster in which it is active, while this cluster is the standby.'}
         registered: {type: integer, description: The number of its instances that Kith did not start.}
-        spec: {type: object}
+        spec: {type: object, additionalProperties: true}
         mesh: {$ref: '#/components/schemas/Mesh'}
         endpoints: {type: integer, description: The number of endpoints that are not failing.}
         failing: {type: integer}
@@ -4578,11 +4581,12 @@ components:
         checks:
           type: array
           description: The checks of a registration that has several. Its health and output are those of the worst check.
-          items: {$ref: '#/components/schemas/Check'}
+          items: {$ref: '#/components/schemas/RegistrationCheck'}
       required: [instance, node, node_name, addr, port_name, port, health, output, weight, tags, meta, registration]
       additionalProperties: false
-    Check:
+    RegistrationCheck:
       type: object
+      description: One of the checks of a registration.
       properties:
         id: {type: string, maxLength: 160, description: Unique on its host.}
         name: {type: string, maxLength: 128}
@@ -4628,7 +4632,7 @@ components:
         reason: {type: string}
       required: [id, service, node, node_name, node_state, state, health, addr, ports, pid, restarts, slot, started, epoch, fence, waits, reason]
       additionalProperties: false
-    Check:
+    CheckResult:
       type: object
       description: The result of a health check.
       properties:
@@ -5227,21 +5231,22 @@ components:
         state: {type: string, enum: [standby, active, stopping, fetching, asked, offered, outvoted], description: The role of this cluster for the realm.}
         with: {type: string, description: The other cluster.}
         equal: {type: boolean, description: Both clusters have the same data.}
-        since: {type: string, format: date-time, description: Since when that has been so.}
+        since: {type: [string, 'null'], format: date-time, description: Since when that has been so.}
         services: {type: array, items: {type: string}, description: 'Names, or prefixes followed by *.'}
         keys: {type: array, items: {type: string}, description: Key prefixes.}
         queues: {type: array, items: {type: string}, description: The names of queues of the message bus.}
+        roles: {type: array, items: {type: string}, description: The names of the replicated roles.}
         why: {type: string, description: Why it is not being replicated.}
         auto: {type: string, description: The third cluster that votes on which is active. Empty if failover is manual.}
         drill: {type: string, description: The result of the last failover test.}
-        drilled: {type: string, format: date-time, description: When that test started.}
+        drilled: {type: [string, 'null'], format: date-time, description: When that test started.}
       required: [name, state, with, equal, since, services, keys, queues, why, auto, drill, drilled]
     Rotation:
       type: object
       description: The state of the cluster's keys.
       properties:
         rotations: {type: integer, description: The number of rotations.}
-        latest: {type: string, format: date-time, nullable: true, description: The time of the last rotation.}
+        latest: {type: [string, 'null'], format: date-time, description: The time of the last rotation.}
         hosts: {type: integer, description: The hosts that have the latest keys.}
         behind: {type: array, items: {type: string}, description: The names of the hosts that lack them.}
       required: [rotations, latest, hosts, behind]
@@ -5472,7 +5477,7 @@ components:
           type: array
           maxItems: 16
           description: Replaces health, keep and reap_ms. A check with a TTL keeps its reported state when the registration is repeated.
-          items: {$ref: '#/components/schemas/Check'}
+          items: {$ref: '#/components/schemas/RegistrationCheck'}
         add: {type: boolean, description: Keep the existing checks in addition to these.}
         ack: {$ref: '#/components/schemas/Ack'}
       required: [service]

@@ -58,9 +58,10 @@ def from_conda(package, version, program=None):
 def from_npm(name, *packages):
     """The folder build/NAME with npm's packages, which are put there once; Skipped without npm."""
     folder = os.path.join(ROOT, "build", name)
-    if not shutil.which("npm"):
-        raise Skipped("no npm")
-    if not os.path.exists(os.path.join(folder, "node_modules", packages[-1])):
+    if not shutil.which("npm") or not shutil.which("node"):
+        raise Skipped("no node and npm: Debian has them in the packages nodejs and npm")
+    names = [package[0] + package[1:].partition("@")[0] for package in packages]  # without versions
+    if not all(os.path.exists(os.path.join(folder, "node_modules", name)) for name in names):
         os.makedirs(folder, exist_ok=True)
         done = subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", *packages], cwd=folder,
                               capture_output=True, text=True, check=False, timeout=300)

@@ -420,6 +420,18 @@ def documentation_without_a_route(root):
 
 
 @case
+def malformed_openapi_document(root):
+    plant(root, openapi.ROUTES, '{METHOD_GET | METHOD_PUT, ROUTE_READS, "/api/v1/a", h}')
+    for operations, problem in (("get: {summary: a, summary: b}, put: {}", "summary is already in line 1"),
+                                ("get: {$ref: '#/components/schemas/Gone'}, put: {}", "Gone has no target"),
+                                ("get: {summary: a name, or an ID}, put: {}", "or an ID is not a string, or has no value"),
+                                ("get: {responses: {200: {}}}, put: {}", "200 is not a string"),
+                                ("get: {operationId: a}, put: {operationId: a}", "2 operations have the operationId a")):
+        plant(root, openapi.DOCUMENT, "paths: {/a: {%s}}" % operations)
+        only(openapi.check(root), problem)
+
+
+@case
 def clang_tidy_finds_a_fault(root):
     shutil.copy(os.path.join(layers.ROOT, ".clang-tidy"), root)
     plant(root, "src/base/a.c", FAULTY)

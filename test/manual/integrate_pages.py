@@ -6,6 +6,13 @@ from page import scenario
 from projects import PROCESS
 
 
+@scenario("docs/guides/integrate/api-clients.md")
+def api_clients(page, _lab):
+    page.run("export KITH_URL")
+    for command in ("cd", "npm", "npx", "npx", "node", "cd", "deploy/"):  # the lab cannot reach npm
+        page.delegate(command, "test/cluster/long_api_clients.py")
+
+
 @scenario("docs/guides/integrate/dns-resolvers.md")
 def dns_resolvers(page, lab):
     page.apply(PROCESS % "web" + "tags: [v1]\n")
