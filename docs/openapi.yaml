@@ -2332,6 +2332,57 @@ paths:
       security:
       - token: []
       - consul: []
+  /telemetry:
+    get:
+      operationId: telemetry
+      tags: [peer]
+      summary: Show where logs, metrics and traces are exported to, and the state of each export.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Telemetry'}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: telemetrySet
+      tags: [peer]
+      summary: Replace all telemetry settings.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/TelemetrySettings'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+    delete:
+      operationId: telemetryOff
+      tags: [peer]
+      summary: Stop all exports, and remove their settings.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /https:
     get:
       operationId: https
@@ -5323,6 +5374,42 @@ components:
         queues: {type: array, items: {type: string}, description: 'Queues of the message bus, in the same form as streams.'}
         stay: {type: array, items: {type: string}, description: The allowed locations. EU includes EU/DE.}
       required: [name, services, keys, topics, streams, queues, stay]
+    TelemetrySettings:
+      type: object
+      properties:
+        endpoint: {type: string, description: 'The base URL of an OTLP/HTTP receiver. /v1/logs, /v1/metrics or /v1/traces is appended.'}
+        logs_endpoint: {type: string, description: 'The complete URL for logs, instead of endpoint.'}
+        metrics_endpoint: {type: string, description: 'The complete URL for metrics, instead of endpoint.'}
+        traces_endpoint: {type: string, description: 'The complete URL for traces, instead of endpoint.'}
+        headers: {type: object, additionalProperties: {type: string}, description: Headers of each OTLP request.}
+        secret_headers: {type: object, additionalProperties: {type: string}, description: 'Headers, and the names of the secrets that hold their values.'}
+        ca_certificates: {type: string, description: 'Certificates in PEM format that are trusted instead of the host''s.'}
+        logs: {type: array, items: {type: string, enum: [otlp, journald, syslog]}, description: Where logs go.}
+        syslog: {type: string, description: 'tcp://HOST:PORT, udp://HOST:PORT or unix:///PATH. Default: unix:///dev/log.'}
+        metrics_interval_ms: {type: integer, description: 'How often metrics are pushed, from 1000 to 3600000. 0: never.'}
+        traces: {type: boolean, description: Whether the mesh and the ingress export spans.}
+        sample_ppm: {type: integer, minimum: 0, maximum: 1000000, description: 'The share of new traces that is sampled, in parts per million.'}
+    Telemetry:
+      type: object
+      properties:
+        settings: {$ref: '#/components/schemas/TelemetrySettings'}
+        exports:
+          type: array
+          description: One item for each live host and sink. Those that fail come first.
+          items:
+            type: object
+            properties:
+              host: {type: string}
+              sink: {type: string, description: 'otlp_logs, otlp_metrics, otlp_traces, journald or syslog.'}
+              state: {type: string, enum: [ok, failing, idle, unknown]}
+              sent: {type: integer, description: 'Log records, data points or spans since the daemon started.'}
+              dropped: {type: integer}
+              reported: {type: [string, 'null'], format: date-time}
+              failing_since: {type: [string, 'null'], format: date-time}
+              error: {type: string, description: The last error. It stays after a success.}
+            required: [host, sink, state, sent, dropped]
+        more: {type: integer, description: The number of exports that are omitted.}
+      required: [settings, exports, more]
     Done:
       type: object
       description: A description of the result, for people.

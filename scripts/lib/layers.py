@@ -35,7 +35,7 @@ PART_OF = {
 PARTS = {
     "gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
     "control": ["catalog", "common", "audit", "secrets", "stacks", "endpoints", "placement", "network", "flags", "alerts",
-                "host", "kv", "https", "storage", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
+                "host", "kv", "https", "telemetry", "storage", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.

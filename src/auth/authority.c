@@ -364,6 +364,8 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_INGRESS:
     case WIRE_GET_CERTIFICATES:
     case WIRE_GET_HTTPS:
+    case WIRE_GET_TELEMETRY:
+    case WIRE_GET_METRICS_REPORT:
     case WIRE_GET_IMAGES:
     case WIRE_GET_REALMS:
     case WIRE_GET_SECRETS:
@@ -407,6 +409,7 @@ static enum authority_verb verb_of_rest(enum wire_kind kind)
     case WIRE_DISABLE_HTTPS:
     case WIRE_PUT_HTTPS_DNS:
     case WIRE_RETRY_CERTIFICATES:
+    case WIRE_PUT_TELEMETRY:
         return AUTHORITY_APPLY;
     case WIRE_PUT_ROLES:
     case WIRE_DROP_ROLE:

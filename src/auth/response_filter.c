@@ -3,6 +3,7 @@
 #include "wire/frame.h"
 #include "wire/gen/backup.h"
 #include "wire/gen/flag.h"
+#include "wire/gen/metrics.h"
 #include "wire/gen/secret.h"
 #include "wire/wire.h"
 
@@ -31,6 +32,15 @@ static const struct mesh meshes[] = {
     MESH(BACKUP_LIST, backup_list, backups, backup_info, service, READ, SERVICE),
     MESH(DATA_LIST, data_list, data, data_info, service, SEE, SERVICE),
     MESH(VOLUME_LIST, volume_list, volumes, volume_info, owner, SEE, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, services, service_metrics, service, SEE, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, instances, instance_metrics, service, SEE, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, mesh, mesh_metrics, service, SEE, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, traffic, mesh_traffic, service, SEE, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, jobs, job_metrics, service, SEE, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, volumes, volume_metrics, owner, SEE, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, backups, backup_metrics, service, READ, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, certificates, certificate_metrics, service, SEE, SERVICE),
+    MESH(METRICS_REPORT, metrics_report, queues, queue_metrics, name, SEE, STREAM),
     MESH(SERVICE_GRAPH, service_graph, nodes, node_info, name, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, edges, edge_info, from, SEE, SERVICE),
     MESH(SERVICE_GRAPH, service_graph, edges, edge_info, to, SEE, SERVICE),
@@ -45,11 +55,19 @@ static const struct mesh meshes[] = {
     MESH(KEYS_CHANGED, keys_changed, results, key_info, key, READ, KEY),
 };
 
+/* The stack that owns a volume; empty for any other item. */
+static struct bytes owning_stack(const struct mesh *m, const uint8_t *item)
+{
+    if (m->answer == WIRE_VOLUME_LIST)
+        return wire_load_bytes(item + offsetof(struct volume_info, stack));
+    if (m->answer == WIRE_METRICS_REPORT && m->items_at == offsetof(struct metrics_report, volumes))
+        return wire_load_bytes(item + offsetof(struct volume_metrics, stack));
+    return bytes_str("");
+}
+
 static struct access_object object_of(const struct mesh *m, const uint8_t *item)
 {
-    struct bytes stack = m->answer == WIRE_VOLUME_LIST
-                             ? wire_load_bytes(item + offsetof(struct volume_info, stack))
-                             : bytes_str("");
+    struct bytes stack = owning_stack(m, item);
 
     return stack.len ? authority_one(OBJECT_KIND_STACK, stack)
                      : authority_one(m->kind, wire_load_bytes(item + m->name_at));

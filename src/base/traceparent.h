@@ -1,8 +1,8 @@
 #ifndef KITH_BASE_TRACEPARENT_H
 #define KITH_BASE_TRACEPARENT_H
 /*
- * The traceparent header. Source: W3C Trace Context, section 3.2. Kith records no spans: it only propagates a trace. An
- * invalid value is treated as absent, and never causes a refusal.
+ * The traceparent header. Source: W3C Trace Context, section 3.2. Only the mesh records spans: other parts propagate a
+ * trace. An invalid value is treated as absent, and never causes a refusal.
  */
 #include "base/ulid.h"
 

@@ -261,6 +261,7 @@ kith_files = files(
     'kith/verbs_ingress.c',
     'kith/verbs_keys.c',
     'kith/verbs_stack.c',
+    'kith/verbs_telemetry.c',
     'kith/verbs_trust.c',
     'kith/upload.c',
     'kith/verbs_volume.c',

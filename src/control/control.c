@@ -27,6 +27,7 @@
 #include "control/placement/version_check.h"
 #include "control/requests/audit_requests.h"
 #include "control/requests/backup_requests.h"
+#include "control/requests/metrics_report.h"
 #include "control/requests/request.h"
 #include "control/storage/volume_home.h"
 
@@ -78,6 +79,7 @@ void control_free(struct control *c)
     mesh_told_deinit(&c->mesh);
     mesh_trust_deinit(&c->mesh_trust);
     https_deinit(&c->https);
+    exporting_deinit(&c->exporting);
     network_deinit(&c->network);
     lookups_deinit(&c->endpoints.lookups);
     context_deinit(&c->context);
@@ -204,6 +206,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     load_rows(c, t);
     ingress_start(&c->ingress, x, start->ingress);
     network_start(&c->network, x, t, start);
+    exporting_start(&c->exporting, x, t, start->version);
     storage_load(x, t);
     registrar_move(&c->endpoints, x, t);
     lookups_begin(&c->endpoints, x, t, t->now_us);
@@ -347,6 +350,7 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
         take(c, t, row);
     network_row_changed(&c->network, &c->context, row);
     https_row(&c->https, &c->context, t, row);
+    exporting_row(&c->exporting, row);
 }
 
 void control_claimed(struct control *c, struct turn *t, const struct event_claimed *e)
@@ -443,6 +447,7 @@ void control_zone_read(struct control *c, struct turn *t, const struct event_zon
 
 void control_measure(struct control *c, struct turn *t, const struct event_measure *e)
 {
+    metrics_report_take_usage(c, e);
     facts_begin(&c->alerts.facts, e->figures, e->figures_n, t->now_us);
     control_metrics_measure(&c->figures, &c->mesh, &c->context, &c->locals, &c->alerts, &c->scaling,
                             t);
@@ -480,6 +485,8 @@ void control_sample(struct control *c, struct turn *t)
     scaling_look(c, t);
     healing_look(c, t);
     bus_start_look(&c->bus, c, t);
+    if (exporting_look(&c->exporting, &c->context, t))
+        metrics_report_push(c, t);
 }
 
 void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)

@@ -35,6 +35,7 @@
 #include "control/scaling/scaling.h"
 #include "control/secrets/sealing.h"
 #include "control/storage/storage.h"
+#include "control/telemetry/exporting.h"
 
 struct control {
     struct context context;
@@ -57,6 +58,7 @@ struct control {
     struct mesh_told mesh;
     struct ingress ingress;
     struct https https;
+    struct exporting exporting;
     struct check_asks check_asks; /* who waits for checks that were asked for */
     struct why_waits why_waits;
     struct backups backups;

@@ -3,7 +3,7 @@
 #include "control/placement/data_risks.h"
 
 /* More than there are; checked below. */
-#define COUNTERS_MAX 35
+#define COUNTERS_MAX 36
 
 static void count(struct info *info, struct counter *counters, const char *name, int64_t value)
 {
@@ -78,10 +78,12 @@ void control_counters(const struct control *c, const struct turn *t, struct info
         count(ret, all, "https.failing", c->https.totals.failing);
         count(ret, all, "https.first_expiry_seconds", c->https.totals.first_expiry_ms / 1000);
     }
+    if (c->exporting.on)
+        count(ret, all, "telemetry.sinks", c->exporting.status.exports_n);
 #define CONTROL_COUNT_SHOWN(field, name) count(ret, all, name, (int64_t)c->context.counts.field);
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN
 #define CONTROL_COUNT_ONE(field, name) +1
-    _Static_assert(20 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
+    _Static_assert(21 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
 #undef CONTROL_COUNT_ONE
 }

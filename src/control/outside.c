@@ -18,6 +18,8 @@ void control_acted(struct control *c, struct turn *t, const struct event *e)
 {
     if (e->kind == EVENT_ACME)
         https_answered(&c->https, &c->context, t, &e->acme);
+    else if (e->kind == EVENT_TELEMETRY)
+        exporting_take(&c->exporting, &e->telemetry);
     else if (e->kind == EVENT_REMEDIATED)
         healing_remediated(c, t, &e->remediated);
     else

@@ -10,6 +10,7 @@
 #include "daemon/shell_host.h"
 #include "daemon/shell_lookups.h"
 #include "daemon/system_down.h"
+#include "daemon/telemetry/telemetry.h"
 #include "daemon/text_pages.h"
 #include "daemon/writer.h"
 #include "os/clock.h"
@@ -33,6 +34,7 @@ struct loop {
     struct gossip_metrics gossip;
     zactor_t *streams, *alerts, *mesh, *network, *acme,
         *archivist; /* NULL: there was nothing for it yet */
+    struct telemetry *telemetry;
     struct ulid self, boot;
     kith_time due_us;   /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
     kith_time beat_us;  /* when readers of lookups are told next that all is well */
@@ -120,7 +122,9 @@ static void start_acme(struct loop *l)
 /* These have a thread from their first use on. */
 static void give_on_demand(struct loop *l, const struct effect *e)
 {
-    if (e->kind == EFFECT_ACME) {
+    if (e->kind == EFFECT_TELEMETRY || e->kind == EFFECT_PUSH_METRICS) {
+        telemetry_give(l->telemetry, e);
+    } else if (e->kind == EFFECT_ACME) {
         start_acme(l);
         give(l->acme, &l->acme_item, e);
     } else if (e->kind == EFFECT_AUDIT) {
@@ -135,7 +139,7 @@ static void give_on_demand(struct loop *l, const struct effect *e)
 static void start_mesh(struct loop *l)
 {
     if (l->mesh == NULL)
-        l->mesh = wait_for(l, &l->mesh_item, mesh_actor_new(l->parts->mesh));
+        l->mesh = wait_for(l, &l->mesh_item, mesh_actor_new(l->parts->mesh, l->telemetry));
 }
 
 /* It is told all from the first time on: whoever begins to use it has all told again (mesh_use.h). */
@@ -264,6 +268,8 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_NETWORK:
     case EFFECT_NOTIFY:
     case EFFECT_REMEDIATE:
+    case EFFECT_TELEMETRY:
+    case EFFECT_PUSH_METRICS:
         give_on_demand(l, e);
         break;
     case EFFECT_LOOKUP:
@@ -473,6 +479,15 @@ static void watch_host(struct loop *l)
         step(l, &event);
 }
 
+static void watch_exports(struct loop *l)
+{
+    struct arena mem = {0};
+    struct event event = {.kind = EVENT_TELEMETRY};
+    if (telemetry_look(l->telemetry, &event.telemetry, &mem))
+        step(l, &event);
+    arena_deinit(&mem);
+}
+
 /* When the thread is awake anyway, or LOOP_SAMPLE_LATE later. */
 static void tell_sample(struct loop *l)
 {
@@ -480,6 +495,7 @@ static void tell_sample(struct loop *l)
         return;
     give_back(l);
     watch_host(l);
+    watch_exports(l);
     struct event event = {.kind = EVENT_SAMPLE, .sample = shell_host_sample(&l->sampler)};
     step(l, &event);
     l->sampled_us = event.now_us;
@@ -558,6 +574,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     struct loop l = {.parts = parts,
                      .transport = parts->transport,
                      .peer = peer_new(/* shared= */ NULL),
+                     .telemetry = telemetry_new(parts->data),
                      .self = start->node,
                      .boot = start->boot,
                      .rows = LOOP_TRIM_ROWS};
@@ -586,6 +603,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     mail_stop(&l.network);
     mail_stop(&l.mesh);
     transport_flush(l.transport, LOOP_FLUSH_US);
+    telemetry_free(l.telemetry);
     peer_free(l.peer);
     effects_deinit(&l.effects);
     return l.exit_code;

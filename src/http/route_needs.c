@@ -88,6 +88,7 @@ static const struct line native[] = {
     FREE("/api/v1/ingress"),
     FREE("/api/v1/certs"),
     FREE("/api/v1/https"),
+    FREE("/api/v1/telemetry"),
     FREE("/api/v1/residency"),
     FREE("/api/v1/realms"),
     FREE("/api/v1/graph"),

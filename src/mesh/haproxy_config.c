@@ -6,6 +6,8 @@
 #include "mesh/haproxy_quote.h"
 #include "mesh/haproxy_stale.h"
 #include "mesh/haproxy_tls.h"
+#include "mesh/haproxy_trace.h"
+#include "mesh/requests.h"
 #include "wire/config_rules.h"
 
 #include <string.h>
@@ -58,7 +60,7 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
     if (setup->user && *setup->user)
         buf_printf(out, "  user %s\n", setup->user);
     if (setup->log)
-        buf_printf(out, "  log unix@%s format raw local0\n", setup->log);
+        buf_printf(out, "  log unix@%s len %u format raw local0\n", setup->log, REQUEST_LINE_MAX);
     buf_printf(out,
                "  stats socket unix@" HAPROXY_SOCKET " mode 600 level admin expose-fd listeners\n"
                "  hard-stop-after " IDLE "\n"
@@ -143,13 +145,6 @@ static void write_trials(struct buf *out, const struct mesh *m, const struct mes
     }
 }
 
-/* An id for the request on its way, where it has none: https://www.w3.org/TR/trace-context/. The first span of a trace
- * is named by the second half of the trace's id: one more that is random would cost more than all else here. */
-#define TRACE                                                                                       \
-    "  http-request set-var(txn.id) uuid(),regsub(-,,g) unless { req.hdr(traceparent) -m found }\n" \
-    "  http-request set-header traceparent 00-%%[var(txn.id)]-%%[var(txn.id),bytes(16,16)]-01 "     \
-    "if { var(txn.id) -m found }\n"
-
 /* A worker that was replaced hears of no server that comes or goes, and has its clients' connections until each has had
  * one more answer. What they ask for goes to the worker that listens there now. */
 #define AGAIN_WAYS                                                                                 \
@@ -168,16 +163,19 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
     buf_printf(out, "frontend " BYTES_FMT ":\n  bind " BYTES_FMT "\n  mode %s\n",
                BYTES_ARG(s->name), BYTES_ARG(s->address), http ? "http" : "tcp");
     haproxy_callers(out, s);
-    if (http)
+    if (http) {
         buf_printf(out,
                    "  log-format \"" BYTES_FMT
-                   " %%b %%s %%ST %%ts %%rc %%[var(txn.us)] us %%Tw %%lc\"\n"
+                   " %%b %%s %%ST %%ts %%rc %%[var(txn.us)] us %%Tw %%lc %%[var(sess.as)]%s\"\n"
                    "  http-request set-var(txn.at) date(0,us)\n"
-                   "  http-response set-var(txn.us) date(0,us),sub(txn.at)\n" TRACE AGAIN,
-                   BYTES_ARG(s->name), s->spec.http2 ? "http2" : "http");
-    else
-        buf_printf(out, "  log-format \"" BYTES_FMT " %%b %%s 0 %%ts %%rc %%Tc ms 0 %%lc\"\n",
+                   "  http-response set-var(txn.us) date(0,us),sub(txn.at)\n",
+                   BYTES_ARG(s->name), haproxy_trace_format(&m->tracing));
+        haproxy_trace_rules(out, &m->tracing);
+        buf_printf(out, AGAIN, s->spec.http2 ? "http2" : "http");
+    } else {
+        buf_printf(out, "  log-format \"" BYTES_FMT " %%b %%s 0 %%ts %%rc %%Tc ms 0 %%lc _\"\n",
                    BYTES_ARG(s->name));
+    }
     if (http && s->spec.host.len && s->spec.balance == BALANCING_HASH)
         buf_str(out, REAL_CLIENT);
     if (s->spec.traffic_n)

@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/histogram.h"
+#include "base/latency_buckets.h"
 #include "base/tree.h"
 #include "mesh/haproxy_https.h"
 #include "mesh/mesh_relay.h"
@@ -74,6 +75,13 @@ struct mesh_rollout {
     bool fails;
 };
 
+/* Requests from one origin, as in struct mesh_traffic. */
+struct mesh_counters {
+    uint64_t responses[MESH_TRAFFIC_RESPONSES_MAX_ITEMS];
+    uint64_t errors, retries;
+    uint64_t buckets[LATENCY_BUCKETS], sum_us;
+};
+
 /* Of a service, through this host. */
 struct mesh_numbers {
     struct mesh_arm arms[1 + MESH_SPEC_TRAFFIC_MAX_ITEMS]; /* the first: of no trial */
@@ -81,6 +89,8 @@ struct mesh_numbers {
     uint32_t withdrawn; /* a bit for each trial that gets nothing any more, since it did badly; */
     char why[MESH_INFO_WITHDRAWN_MAX + 1]; /* the last one, for people */
     uint64_t requests, errors;
+    struct mesh_counters inside, outside; /* see mesh_traffic.h */
+    uint64_t missing, unlogged;
     uint32_t number;                 /* of the last line */
     struct histogram took;           /* of this window (mesh_status.h) */
     uint32_t p50_us, p95_us, p99_us; /* of the last one; 0: there were none */
@@ -130,6 +140,11 @@ struct mesh_ingress {                      /* see haproxy_ingress.h */
     bool configured;                       /* HAProxy's configuration has the ingress */
 };
 
+struct mesh_tracing { /* see haproxy_trace.h */
+    bool on;
+    uint32_t sample_ppm;
+};
+
 struct mesh { /* a zeroed one is valid and empty */
     struct mesh_services services;
     struct mesh_services excluded; /* not in HAProxy's configuration, see exclusion.h */
@@ -137,6 +152,7 @@ struct mesh { /* a zeroed one is valid and empty */
     struct mesh_relay relay;
     struct mesh_ingress ingress;
     struct mesh_https https;
+    struct mesh_tracing tracing;
     bool
         renewed; /* a service came, went or has another address or `spec`: the file is to be written and read */
 };

@@ -5,6 +5,7 @@
 #include "base/default_ports.h"
 #include "mesh/canaries.h"
 #include "mesh/haproxy_tls.h"
+#include "mesh/mesh_traffic.h"
 #include "mesh/rollouts.h"
 #include "wire/text.h"
 
@@ -15,6 +16,7 @@ void mesh_status_window(struct mesh *m)
     TREE_FOREACH (s, mesh_services, &m->services) {
         struct mesh_numbers *n = &s->numbers;
 
+        mesh_traffic_window(n);
         n->p50_us = (uint32_t)histogram_quantile(&n->took, 500);
         n->p95_us = (uint32_t)histogram_quantile(&n->took, 950);
         n->p99_us = (uint32_t)histogram_quantile(&n->took, 990);
@@ -87,6 +89,18 @@ static struct mesh_info about_excluded(const struct mesh_service *s, struct aren
                                   wire_text_make(mem, bytes_str(text), MESH_INFO_PROBLEM_MAX)};
 }
 
+static void list_traffic(struct mesh_status *status, const struct mesh *m, struct arena *mem)
+{
+    struct mesh_traffic *list = arena_array(mem, 2 * (size_t)status->services_n, sizeof(*list));
+    struct mesh_service *s;
+
+    status->traffic = list;
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
+        if (status->traffic_n + 2 <= 2 * status->services_n)
+            status->traffic_n += mesh_traffic_list(list + status->traffic_n, s);
+    }
+}
+
 void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_trouble *trouble,
                        uint32_t now_ms)
 {
@@ -117,6 +131,7 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
         if (status.services_n < MESH_STATUS_SERVICES_MAX_ITEMS)
             fill(&list[status.services_n++], s, now_ms, &mem);
     }
+    list_traffic(&status, m, &mem);
     mesh_status_encode(out, &status);
     arena_deinit(&mem);
 }

@@ -5,15 +5,20 @@
 #define SERVER_ERRORS 500u
 #define US_PER_MS     1000u
 
+static struct bytes next_part(struct bytes *rest, char separator)
+{
+    const uint8_t *end = rest->len ? memchr(rest->data, separator, rest->len) : NULL;
+    size_t len = end ? (size_t)(end - rest->data) : rest->len;
+    struct bytes part = bytes_of(rest->data, len);
+
+    len += end != NULL;
+    *rest = bytes_of(rest->data + len, rest->len - len);
+    return part;
+}
+
 static struct bytes next_word(struct bytes *rest)
 {
-    const uint8_t *blank = rest->len ? memchr(rest->data, ' ', rest->len) : NULL;
-    size_t len = blank ? (size_t)(blank - rest->data) : rest->len;
-    struct bytes word = bytes_of(rest->data, len);
-
-    len += blank != NULL;
-    *rest = bytes_of(rest->data + len, rest->len - len);
-    return word;
+    return next_part(rest, ' ');
 }
 
 static bool read_number(struct bytes text, uint32_t *ret)
@@ -47,27 +52,39 @@ static enum request_end end_of(struct bytes state, uint32_t status, bool served)
     return REQUEST_GOOD;
 }
 
+static enum request_origin origin_of(struct bytes caller)
+{
+    if (!caller.len)
+        return REQUEST_NO_ORIGIN;
+    return bytes_starts(caller, bytes_str("_in")) ? REQUEST_OUTSIDE : REQUEST_INSIDE;
+}
+
 int request_read(struct request *ret, struct bytes line)
 {
     struct bytes service = next_word(&line), by = next_word(&line);
     struct bytes server = next_word(&line), code = next_word(&line);
     struct bytes state = next_word(&line), retries = next_word(&line), took = next_word(&line);
     struct bytes unit = next_word(&line), queued = next_word(&line), number = next_word(&line);
+    struct bytes caller = next_word(&line);
+    bool handed_on = bytes_starts(by, bytes_str(".again."));
     uint32_t status = 0, queued_ms = 0;
 
-    *ret = (struct request){0};
+    *ret = (struct request){.state = state, .origin = origin_of(caller)};
+    if (line.len && line.data[0] != '-')
+        ret->span = line;
     const uint8_t *dot = by.len ? memchr(by.data, '.', by.len) : NULL;
     size_t len = dot ? (size_t)(dot - by.data) : by.len;
 
     ret->service = service;
     ret->by = bytes_of(by.data, len);
-    if (dot && !read_number(bytes_of(dot + 1, by.len - len - 1), &ret->trial))
-        return 1;
+    if (dot && !handed_on && !read_number(bytes_of(dot + 1, by.len - len - 1), &ret->trial))
+        return REQUEST_BAD;
     if (retries.len && retries.data[0] == '+') /* the last one went to another server */
         retries = bytes_of(retries.data + 1, retries.len - 1);
     if (!ret->service.len || !state.len || !read_number(retries, &ret->retries))
-        return 1;
+        return REQUEST_BAD;
     (void)read_number(code, &status); /* -1: there was no answer */
+    ret->status = status;
     if (ulid_parse(&ret->server, server))
         ret->server = (struct ulid){0};
     ret->end = end_of(state, status, !ulid_is_zero(&ret->server));
@@ -80,5 +97,77 @@ int request_read(struct request *ret, struct bytes line)
             ret->took_us < UINT32_MAX / US_PER_MS ? ret->took_us * US_PER_MS : UINT32_MAX;
     if (read_number(queued, &queued_ms) && queued_ms < ret->took_us / US_PER_MS)
         ret->took_us -= queued_ms * US_PER_MS;
+    return handed_on ? REQUEST_HANDED_ON : 0;
+}
+
+/* ---- spans ---- */
+
+#define TIME_DIGITS_MAX 16 /* microseconds until the year 2286 */
+
+static int hex_digit(uint8_t c)
+{
+    if (c >= '0' && c <= '9')
+        return c - '0';
+    c |= 'a' - 'A';
+    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+static bool read_hex(struct bytes text, uint8_t *ret, size_t size)
+{
+    if (text.len != 2 * size)
+        return false;
+    for (size_t i = 0; i < size; i++) {
+        int high = hex_digit(text.data[2 * i]), low = hex_digit(text.data[2 * i + 1]);
+
+        if (high < 0 || low < 0)
+            return false;
+        ret[i] = (uint8_t)(high << 4 | low);
+    }
+    return true;
+}
+
+/* Empty if HAProxy had no value. */
+static struct bytes read_text(struct bytes hex, struct arena *mem)
+{
+    uint8_t *text = arena_alloc(mem, hex.len / 2 + 1);
+
+    return bytes_of(text, read_hex(hex, text, hex.len / 2) ? hex.len / 2 : 0);
+}
+
+static bool read_time(struct bytes text, kith_time *ret)
+{
+    *ret = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] < '0' || text.data[i] > '9' || i == TIME_DIGITS_MAX)
+            return false;
+        *ret = 10 * *ret + (text.data[i] - '0');
+    }
+    return text.len > 0;
+}
+
+/* TRACE:SPAN:PARENT:START:METHOD:SCHEME:HOST:PATH END, see haproxy_trace.c. */
+int request_read_span(struct request_span *ret, const struct request *r, struct arena *mem)
+{
+    struct bytes end = r->span, parts = next_word(&end);
+    struct bytes trace = next_part(&parts, ':'), id = next_part(&parts, ':');
+    struct bytes parent = next_part(&parts, ':'), start = next_part(&parts, ':');
+
+    *ret = (struct request_span){0};
+    if (!read_hex(trace, ret->trace, sizeof(ret->trace)) ||
+        !read_hex(id, ret->id, sizeof(ret->id)) || !read_time(start, &ret->start_us) ||
+        !read_time(end, &ret->end_us))
+        return REQUEST_BAD;
+    if (ret->end_us < ret->start_us) /* the clock was set back */
+        ret->end_us = ret->start_us;
+    ret->has_parent = read_hex(parent, ret->parent, sizeof(ret->parent));
+    ret->method = read_text(next_part(&parts, ':'), mem);
+    ret->scheme = read_text(next_part(&parts, ':'), mem);
+    ret->host = read_text(next_part(&parts, ':'), mem);
+    struct bytes path = read_text(parts, mem);
+
+    ret->path = next_part(&path, ';'); /* parameters such as jsessionid are credentials */
+    ret->path_cut = ret->path.len > REQUEST_PATH_MAX;
+    if (ret->path_cut)
+        ret->path.len = REQUEST_PATH_MAX;
     return 0;
 }

@@ -6,6 +6,15 @@
  */
 #include "mesh/mesh.h"
 
+#define REQUEST_LINE_MAX 2048u
+#define REQUEST_PATH_MAX 256u /* of a span; a longer path is cut */
+
+enum request_origin {
+    REQUEST_NO_ORIGIN, /* the line only announces a request that waits, or is of an earlier version */
+    REQUEST_INSIDE,
+    REQUEST_OUTSIDE, /* through the ingress */
+};
+
 enum request_end {
     REQUEST_GOOD,
     REQUEST_FAILED,  /* by its endpoint: not reached, no answer, or 5xx */
@@ -24,10 +33,30 @@ struct request {
     uint32_t number; /* of the line, by its worker and frontend; 0: not told */
     uint32_t
         took_us; /* until the answer began, without the time in HAProxy's queue; of `tcp`: until it was connected */
-    bool timed; /* took_us is known */
+    bool timed;         /* took_us is known */
+    uint32_t status;    /* 0: there was no response, or it is not HTTP */
+    struct bytes state; /* HAProxy's termination state */
+    enum request_origin origin;
+    struct bytes span; /* for request_read_span(); empty: the request is not sampled */
 };
 
-/* Not 0: it is none of these lines. */
+enum {
+    REQUEST_BAD = 1, /* it is none of these lines */
+    REQUEST_HANDED_ON =
+        2, /* to the worker that replaced its own, which logs it too: it counts only as a span */
+};
+
 int request_read(struct request *ret, struct bytes line);
+
+struct request_span {
+    uint8_t trace[16], id[8], parent[8];
+    bool has_parent;
+    kith_time start_us, end_us;              /* wall clock */
+    struct bytes method, scheme, host, path; /* as the client sent them: any bytes */
+    bool path_cut;
+};
+
+/* Texts are in mem. 0, or REQUEST_BAD. */
+int request_read_span(struct request_span *ret, const struct request *r, struct arena *mem);
 
 #endif

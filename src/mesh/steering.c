@@ -4,6 +4,7 @@
 #include "balance/pace.h"
 #include "balance/standing.h"
 #include "mesh/canaries.h"
+#include "mesh/mesh_traffic.h"
 #include "mesh/rollouts.h"
 
 #define PART_OUT 3  /* at most one of so many endpoints is left out */
@@ -71,8 +72,10 @@ void steering_note(struct mesh *m, const struct request *r, uint32_t now_ms)
         by->numbers.used_ms = now_ms;
     }
     struct mesh_numbers *n = &s->numbers;
+    uint32_t lines = lines_since(n, r->number);
 
-    n->requests += lines_since(n, r->number);
+    mesh_traffic_note(n, r, lines);
+    n->requests += lines;
     n->errors += r->end == REQUEST_FAILED || r->end == REQUEST_REFUSED;
     n->retried = n->retried || r->retries > 0;
     n->budget = budget_after_request(n->budget, now_ms);

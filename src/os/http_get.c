@@ -2,36 +2,14 @@
 #include "base/ipaddr.h"
 #include "base/mem.h"
 #include "os/clock.h"
+#include "os/curl_calls.h"
 #include "os/listen.h"
-#include <curl/curl.h>
-#include <dlfcn.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/epoll.h>
-
-/* Functions of libcurl.so.4, with the types that its header declares. */
-struct curl_calls {
-    void *library;
-    __typeof__(&curl_global_init) global_init;
-    __typeof__(&curl_global_cleanup) global_cleanup;
-    __typeof__(&curl_easy_init) easy_init;
-    __typeof__(&(curl_easy_setopt)) easy_setopt;
-    __typeof__(&(curl_easy_getinfo)) easy_getinfo;
-    __typeof__(&curl_easy_strerror) easy_strerror;
-    __typeof__(&curl_easy_cleanup) easy_cleanup;
-    __typeof__(&curl_multi_init) multi_init;
-    __typeof__(&(curl_multi_setopt)) multi_setopt;
-    __typeof__(&curl_multi_add_handle) multi_add_handle;
-    __typeof__(&curl_multi_remove_handle) multi_remove_handle;
-    __typeof__(&curl_multi_socket_action) multi_socket_action;
-    __typeof__(&curl_multi_info_read) multi_info_read;
-    __typeof__(&curl_multi_cleanup) multi_cleanup;
-    __typeof__(&curl_slist_append) slist_append;
-    __typeof__(&curl_slist_free_all) slist_free_all;
-};
 
 struct request {
     CURL *easy;
@@ -50,40 +28,6 @@ struct http_get {
     kith_time at_us;
     struct request *last; /* whose result was returned */
 };
-
-/* ---- loading ---- */
-
-static bool load_calls(struct curl_calls *c)
-{
-    const struct {
-        const char *name;
-        void **to;
-    } wanted[] = {
-        {"curl_global_init", (void **)&c->global_init},
-        {"curl_global_cleanup", (void **)&c->global_cleanup},
-        {"curl_easy_init", (void **)&c->easy_init},
-        {"curl_easy_setopt", (void **)&c->easy_setopt},
-        {"curl_easy_getinfo", (void **)&c->easy_getinfo},
-        {"curl_easy_strerror", (void **)&c->easy_strerror},
-        {"curl_easy_cleanup", (void **)&c->easy_cleanup},
-        {"curl_multi_init", (void **)&c->multi_init},
-        {"curl_multi_setopt", (void **)&c->multi_setopt},
-        {"curl_multi_add_handle", (void **)&c->multi_add_handle},
-        {"curl_multi_remove_handle", (void **)&c->multi_remove_handle},
-        {"curl_multi_socket_action", (void **)&c->multi_socket_action},
-        {"curl_multi_info_read", (void **)&c->multi_info_read},
-        {"curl_multi_cleanup", (void **)&c->multi_cleanup},
-        {"curl_slist_append", (void **)&c->slist_append},
-        {"curl_slist_free_all", (void **)&c->slist_free_all},
-    };
-    c->library = dlopen("libcurl.so.4", RTLD_LAZY | RTLD_LOCAL);
-    if (c->library == NULL)
-        return false;
-    for (size_t i = 0; i < sizeof wanted / sizeof *wanted; i++)
-        if ((*wanted[i].to = dlsym(c->library, wanted[i].name)) == NULL)
-            return false;
-    return true;
-}
 
 /* ---- what libcurl asks of an event loop ---- */
 
@@ -153,7 +97,7 @@ static bool open_multi(struct http_get *h)
 {
     if (h->multi != NULL)
         return true;
-    if (h->curl.library == NULL && !load_calls(&h->curl))
+    if (h->curl.library == NULL && !curl_calls_load_multi(&h->curl))
         return false;
     if (h->curl.global_init(CURL_GLOBAL_NOTHING) != CURLE_OK)
         return false;

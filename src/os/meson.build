@@ -4,6 +4,7 @@ kith_os_sources = files(
     'curl_calls.c',
     'file.c',
     'http_get.c',
+    'http_post.c',
     'listen.c',
     'log.c',
     'logfmt.c',

@@ -283,6 +283,7 @@ static void dispatch(struct peer *p, struct turn *t, const struct event *event, 
         control_measure(p->control, t, &event->measure);
         break;
     case EVENT_ACME:
+    case EVENT_TELEMETRY:
     case EVENT_REMEDIATED:
     case EVENT_NOTIFIED:
         control_acted(p->control, t, event);

@@ -369,6 +369,8 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_INGRESS:
     case EFFECT_CERTIFICATES:
     case EFFECT_ACME:
+    case EFFECT_TELEMETRY:
+    case EFFECT_PUSH_METRICS:
     case EFFECT_KEYS:
     case EFFECT_STREAM:  /* what goes over one is not played */
     case EFFECT_GATEWAY: /* hosts listen there, too */

@@ -20,6 +20,7 @@
 #include "view/session_fields.h"
 #include "view/snapshot_fields.h"
 #include "view/stack_fields.h"
+#include "view/telemetry_fields.h"
 #include "view/volume_fields.h"
 #include "wire/gen/alert.h"
 #include "wire/gen/client.h"
@@ -398,6 +399,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_INGRESS_INFO, .columns = &ingress_columns},
     {.kind = WIRE_CERTIFICATE_LIST, .list = "certificates", .columns = &certificate_columns},
     {.kind = WIRE_HTTPS_INFO, .columns = &https_columns},
+    {.kind = WIRE_TELEMETRY_INFO, .columns = &telemetry_columns},
     {.kind = WIRE_AUDIT_SETTINGS, .columns = &audit_settings_columns},
     {.kind = WIRE_AUDIT_VERDICTS, .list = "logs", .columns = &audit_verdict_columns},
     {.kind = WIRE_RESIDENCY_REPORT, .list = "items", .columns = &residency_item_columns},

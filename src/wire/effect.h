@@ -43,6 +43,8 @@ enum effect_kind {
     EFFECT_INGRESS,    /* where this host accepts requests from outside; see proto/ingress.toml */
     EFFECT_CERTIFICATES, /* what its ingress serves HTTPS with; see proto/https.toml */
     EFFECT_ACME,         /* a step towards a certificate: EVENT_ACME answers */
+    EFFECT_TELEMETRY,    /* what this host exports; EVENT_TELEMETRY reports how that goes */
+    EFFECT_PUSH_METRICS, /* metrics for the OTLP receiver */
     EFFECT_NETWORK,      /* the private networks of this host as a whole: EVENT_NETWORK answers */
     EFFECT_KEYS,         /* keys and sessions as they are now, for whoever shows them */
     EFFECT_EXPORT,       /* what is to be kept for people in a file of its own */
@@ -210,6 +212,7 @@ struct effect_exec {
 struct metric_process { /* what it uses is to be found out */
     struct bytes of;    /* the series' names begin so */
     uint32_t pid;
+    struct ulid instance; /* repeated in `metric_usage` */
 };
 
 struct effect_metrics {
@@ -519,6 +522,8 @@ struct effect {
         struct effect_ingress ingress;
         struct effect_certificates certificates;
         struct effect_acme acme;
+        struct effect_telemetry telemetry;
+        struct effect_push_metrics push_metrics;
         struct network_plan network;
         struct effect_keys keys;
         struct effect_backup backup;

@@ -170,6 +170,7 @@ TABLE(effect_read_log);
 static const struct wire_field metric_process_fields[] = {
     TABLE_FIELD(metric_process, 1, of, STR),
     TABLE_FIELD(metric_process, 2, pid, U32),
+    TABLE_FIELD(metric_process, 3, instance, ULID),
 };
 TABLE(metric_process);
 
@@ -448,6 +449,8 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_INGRESS] = {"ingress", &effect_ingress_struct},
     [EFFECT_CERTIFICATES] = {"certificates", &effect_certificates_struct},
     [EFFECT_ACME] = {"acme", &effect_acme_struct},
+    [EFFECT_TELEMETRY] = {"telemetry", &effect_telemetry_struct},
+    [EFFECT_PUSH_METRICS] = {"push-metrics", &effect_push_metrics_struct},
     [EFFECT_NETWORK] = {"network", &network_plan_struct},
     [EFFECT_KEYS] = {"keys", &effect_keys_table},
     [EFFECT_EXPORT] = {"export", &effect_export_table},

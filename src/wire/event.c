@@ -143,8 +143,16 @@ static const struct wire_field event_zone_read_fields[] = {
 };
 TABLE(event_zone_read);
 
+static const struct wire_field metric_usage_fields[] = {
+    TABLE_FIELD(metric_usage, 1, instance, ULID),
+    TABLE_FIELD(metric_usage, 2, cpu_us, U64),
+    TABLE_FIELD(metric_usage, 3, memory_bytes, U64),
+};
+TABLE(metric_usage);
+
 static const struct wire_field event_measure_fields[] = {
     TABLE_LIST(event_measure, 1, figures, STRUCT, .sub = &metric_value_table),
+    TABLE_LIST(event_measure, 2, usages, STRUCT, .sub = &metric_usage_table),
 };
 TABLE(event_measure);
 
@@ -229,6 +237,7 @@ static const struct {
     [EVENT_NETWORK] = {"network", &network_status_struct},
     [EVENT_LISTENERS] = {"listeners", &port_listeners_struct},
     [EVENT_ACME] = {"acme", &acme_result_struct},
+    [EVENT_TELEMETRY] = {"telemetry", &telemetry_status_struct},
     [EVENT_FLUSH] = {"flush", &nothing_table},
     [EVENT_TIME] = {"time", &nothing_table},
     [EVENT_STORED] = {"stored", &event_token_table},

@@ -39,6 +39,7 @@ enum event_kind {
     EVENT_LISTENERS,     /* other programs of this host listen on other ports than before */
     EVENT_REMEDIATED,    /* answer to EFFECT_REMEDIATE */
     EVENT_ACME,          /* answer to EFFECT_ACME */
+    EVENT_TELEMETRY,     /* the state of this host's exports has changed */
     EVENT_FLUSH,         /* there are no more frames, though the last said so */
     EVENT_STOP, /* the daemon was told to end: SIGTERM (leave false) or SIGINT (leave true) */
 };
@@ -206,10 +207,17 @@ struct event_exec_said {
     struct bytes why;    /* not empty: there is none */
 };
 
+struct metric_usage { /* of an instance, in one step */
+    struct ulid instance;
+    uint64_t cpu_us, memory_bytes;
+};
+
 /* What the shell measured in the step before, which alerts are judged by. */
 struct event_measure {
     const struct metric_value *figures;
     uint32_t figures_n;
+    const struct metric_usage *usages;
+    uint32_t usages_n;
 };
 
 struct event_notified {
@@ -297,6 +305,7 @@ struct event {
         struct network_status network;
         struct port_listeners listeners;
         struct acme_result acme;
+        struct telemetry_status telemetry;
         struct bytes mesh; /* struct mesh_status, encoded */
         struct {           /* EVENT_STOP */
             bool leave;

@@ -19,6 +19,7 @@ kith_wire = static_library(
         'print.c',
         'registry_login.c',
         'skim.c',
+        'telemetry_rules.c',
         'text.c',
         'value.c',
         'wire_metric.c',

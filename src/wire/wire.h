@@ -18,6 +18,7 @@
 #include "wire/gen/service.h"
 #include "wire/gen/state.h"
 #include "wire/gen/stream.h"
+#include "wire/gen/telemetry.h"
 #include "wire/gen/topic.h"
 #include "wire/gen/trust.h"
 #include "wire/gen/volume.h"

@@ -785,6 +785,13 @@ def the_rest_of_the_document_was_asked(cluster):
     expect("the HTTPS settings", (get(peer, "/https"), get(peer, "/https")["provider"]), (peer.ask("certs", "settings"), "httpreq"))
     expect("a retry", call(peer, "POST", "/certs/retry", {"name": "shop.example"})[0], 404)
     expect("HTTPS is off already", call(peer, "DELETE", "/https")[0], 200)
+    settings = {"endpoint": "http://%s:14318" % peer.addr, "headers": {"X-Scope-OrgID": "shop"}, "traces": True, "sample_ppm": 1000}
+    expect("telemetry is set", call(peer, "PUT", "/telemetry", settings)[0], 200)
+    stored = get(peer, "/telemetry")["settings"]
+    expect("its settings", ({key: stored[key] for key in settings}, stored), (settings, peer.ask("telemetry")["settings"]))
+    expect("they can be sent back", call(peer, "PUT", "/telemetry", stored)[0], 200)
+    expect("a sink without a receiver", call(peer, "PUT", "/telemetry", {"traces": True})[0], 409)
+    expect("telemetry is off", (call(peer, "DELETE", "/telemetry")[0], get(peer, "/telemetry")["exports"]), (200, []))
     expect("no secrets", get(peer, "/secrets"), [])
     expect("no keys to be rotated", call(peer, "GET", "/rotation")[0], 409)
     expect("none to be removed", call(peer, "DELETE", "/secrets/password")[0], 404)

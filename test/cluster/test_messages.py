@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from nats import Nats, Refused, with_program  # noqa: E402
+from scrape import samples, series  # noqa: E402
 from web import get  # noqa: E402
 
 NET = "127.2.71"
@@ -572,6 +573,9 @@ def the_history_has_the_figures(cluster):
     wanted = {"queue/slow/waiting": 2, "queue/slow/taken": 1, "queue/slow/dead": 0, "queue/mail/dead": 1}
     for peer in cluster.peers:
         wait("figures at " + peer.name, lambda peer=peer: all(n in figures(peer).get(name, []) for name, n in wanted.items()), 90)
+    exported = {series("kith_queue_messages_waiting", queue="slow"): 2, series("kith_queue_messages_in_flight", queue="slow"): 1,
+                series("kith_queue_dead_letters", queue="mail"): 1}
+    wait("the same in /metrics", lambda: exported.items() <= samples(cluster.peers[0]).items(), 60)
     lines = cluster.peers[0].ask("plot", "queue/mail", "dead")["series"]
     expect("one line", [(s["series"], max(filter(None, s["values"]))) for s in lines], [("queue/mail/dead", 1)])
     for name in ("mail", "slow"):

@@ -10,6 +10,12 @@ fuzz_targets += {'trust': [kith_pki_dep, kith_auth_dep, kith_audit_dep]}
 fuzz_targets += {'audit': [kith_pki_dep, kith_auth_dep, kith_audit_dep]}
 fuzz_targets += {'mesh': [kith_mesh_dep]}
 fuzz_targets += {'lego': [kith_calendar_dep, kith_wire_dep, declare_dependency(sources: files('../../src/daemon/acme/lego_output.c'))]}
+fuzz_targets += {'otlp': [kith_mesh_dep, kith_wire_dep, declare_dependency(sources: files(
+    '../../src/daemon/telemetry/otlp.c',
+    '../../src/daemon/telemetry/otlp_response.c',
+    '../../src/daemon/telemetry/otlp_spans.c',
+    '../../src/daemon/telemetry/protobuf.c',
+))]}
 fuzz_targets += {'topic': [kith_gossip_dep]}
 fuzz_targets += {'http': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep]}
 fuzz_targets += {'access': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep]}

@@ -42,3 +42,14 @@ def libkith(page, lab):
 def prometheus(page, _lab):
     page.run("kith token create")
     page.await_output('curl -H "Authorization: Bearer $(cat kith.token)" http://10.0.0.2:5486/metrics', "kith_")
+
+
+@scenario("docs/guides/integrate/opentelemetry.md")
+def opentelemetry(page, _lab):
+    """The lab has no receiver. test/cluster/long_otlp.py has one."""
+    page.replacements["10.0.0.9"] = "10.0.0.2"
+    page.run("kith telemetry set --endpoint")
+    page.do("echo Bearer 8f14e45fceea > token.txt")
+    page.run("kith telemetry set --secret")
+    page.run("kith telemetry", shows="no response from the receiver", retry_s=30)
+    page.run("kith telemetry off", shows="telemetry is off")

@@ -26,6 +26,7 @@ kith_api_v1_sources = files(
     'secrets.c',
     'stacks.c',
     'targets.c',
+    'telemetry.c',
     'verbs.c',
     'backups.c',
     'volumes.c',

@@ -45,6 +45,7 @@ static const char *const gauges[] = {
     "store.log_bytes",
     "store.map_bytes",
     "store_unstored",
+    "telemetry.sinks",
     "topic.subscriptions",
     "volumes.degraded",
     "volumes.replicated",
@@ -329,8 +330,8 @@ static void write_process(struct buf *out)
 
 struct scrape { /* the peer's answers so far, in x->mem */
     struct info info;
-    struct volume_list volumes;
-    struct backup_list backups;
+    struct metrics_report report;
+    bool host_only;
     bool as_json;
 };
 
@@ -343,8 +344,7 @@ static void write_all(struct exchange *x, const struct scrape *s)
     write_members(out, &x->hub->directory);
     write_endpoints(out, &x->hub->directory);
     metrics_counters(out, s->info.counters, s->info.counters_n, &x->mem);
-    metrics_data_copies(out, &s->volumes);
-    metrics_data_backups(out, &s->backups);
+    metrics_data_write(out, &s->report);
     write_server(out, x->hub);
     if (x->hub->more_metrics)
         x->hub->more_metrics(x->hub->more_arg, out);
@@ -356,54 +356,52 @@ static void write_all(struct exchange *x, const struct scrape *s)
     metrics_json(answer_json(x), text, clock_wall_us());
 }
 
-static bool has_any(const struct info *info, const char *counter)
+static bool decode_answer(struct exchange *x, enum wire_kind kind, struct bytes payload,
+                          enum wire_kind expected, void *ret)
 {
-    for (uint32_t i = 0; i < info->counters_n; i++) {
-        if (bytes_equal_str(info->counters[i].name, counter))
-            return info->counters[i].value > 0;
-    }
+    struct wire_error err;
+
+    if (kind == expected &&
+        wire_decode(ret, frame_kind(kind)->type, arena_bytes(&x->mem, payload), &x->mem, &err) == 0)
+        return true;
+    answer_error(x, 500, "internal", "cannot parse the daemon's response");
     return false;
 }
 
-static exchange_answered take_answer;
-
-static void ask_for_all(struct exchange *x, enum wire_kind kind)
-{
-    const struct wire_struct *type = frame_kind(kind)->type;
-    struct buf question = {0};
-
-    wire_encode(&question, type, arena_alloc(&x->mem, type->size));
-    exchange_ask(x, kind, question, take_answer);
-}
-
-/* The lists are asked for only in a cluster that has copies or backups. */
-static void take_answer(struct exchange *x, enum wire_kind kind, struct bytes payload)
+static void take_report(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct scrape *s = x->work;
-    void *into = kind == WIRE_INFO          ? (void *)&s->info
-                 : kind == WIRE_VOLUME_LIST ? (void *)&s->volumes
-                 : kind == WIRE_BACKUP_LIST ? (void *)&s->backups
-                                            : NULL;
-    struct wire_error err;
 
-    if (!into ||
-        wire_decode(into, frame_kind(kind)->type, arena_bytes(&x->mem, payload), &x->mem, &err))
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
-    else if (kind == WIRE_INFO && has_any(&s->info, "volumes.replicated"))
-        ask_for_all(x, WIRE_GET_VOLUMES);
-    else if (kind != WIRE_BACKUP_LIST && has_any(&s->info, "backups.services"))
-        ask_for_all(x, WIRE_GET_BACKUPS);
-    else
+    if (decode_answer(x, kind, payload, WIRE_METRICS_REPORT, &s->report))
         write_all(x, s);
+}
+
+static void take_info(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct scrape *s = x->work;
+    struct buf question = {0};
+
+    if (!decode_answer(x, kind, payload, WIRE_INFO, &s->info))
+        return;
+    get_metrics_report_encode(&question, &(struct get_metrics_report){.host_only = s->host_only});
+    exchange_ask(x, WIRE_GET_METRICS_REPORT, question, take_report);
 }
 
 static void scrape(struct exchange *x, bool as_json)
 {
     struct scrape *s = arena_alloc(&x->mem, sizeof(*s));
+    struct bytes scope = target_get(&x->target, "scope");
+    struct buf question = {0};
 
     s->as_json = as_json;
+    s->host_only = bytes_equal_str(scope, "host");
+    if (scope.len && !s->host_only) {
+        answer_error(x, 400, "bad_request", "scope: expected host, or omit it for all metrics");
+        return;
+    }
     x->work = s;
-    ask_for_all(x, WIRE_GET_INFO);
+    get_info_encode(&question, &(struct get_info){0});
+    exchange_ask(x, WIRE_GET_INFO, question, take_info);
 }
 
 void metrics_show(struct exchange *x)

@@ -1,82 +1,84 @@
 #include "api/v1/metrics_data.h"
 
 #include "api/v1/metrics.h"
+#include "view/metric_families.h"
 
 #include <inttypes.h>
 
-#define COPIES_WANTED    "kith_volume_copies_wanted"
-#define COPIES           "kith_volume_copies"
-#define COPY_AGE         "kith_volume_copy_age_seconds"
-#define BACKUP_AGE       "kith_backup_age_seconds"
-#define HEAD(name, help) "# HELP " name " " help "\n# TYPE " name " gauge\n"
-
-static void begin_sample(struct buf *out, const char *family, const char *label, struct bytes value)
+/* `bound`: the label le, or NULL. */
+static void begin_sample(struct buf *out, const struct metric_family *f, const char *suffix,
+                         const struct metric_point *p, const char *bound)
 {
-    buf_printf(out, "%s{", family);
-    metrics_label(out, label, value);
-}
+    uint8_t separator = '{';
 
-static void end_with_age(struct buf *out, uint64_t ms)
-{
-    buf_printf(out, "} %" PRIu64 ".%03u\n", ms / 1000, (unsigned)(ms % 1000));
-}
-
-static uint32_t live_copies(const struct volume_info *v)
-{
-    uint32_t n = 0;
-
-    for (uint32_t k = 0; k < v->copies_n; k++)
-        n += v->copies[k].up && v->copies[k].time_ms;
-    return n;
-}
-
-static void write_counts(struct buf *out, const struct volume_list *all, bool wanted)
-{
-    for (uint32_t i = 0; i < all->volumes_n; i++) {
-        const struct volume_info *v = &all->volumes[i];
-
-        if (!v->copies_wanted)
+    buf_str(out, f->name);
+    buf_str(out, suffix);
+    for (const struct metric_label *l = p->labels; l < p->labels + METRIC_LABELS_MAX; l++) {
+        if (!l->value.len)
             continue;
-        begin_sample(out, wanted ? COPIES_WANTED : COPIES, "volume", v->name);
-        buf_printf(out, "} %u\n", wanted ? v->copies_wanted : live_copies(v));
+        buf_byte(out, separator);
+        metrics_label(out, l->name, l->value);
+        separator = ',';
     }
+    if (bound) {
+        buf_byte(out, separator);
+        metrics_label(out, "le", bytes_str(bound));
+    }
+    buf_str(out, separator == ',' || bound ? "} " : " ");
 }
 
-void metrics_data_copies(struct buf *out, const struct volume_list *all)
+static void end_sample(struct buf *out, uint64_t value, enum metric_scale scale)
 {
-    buf_str(out, HEAD(COPIES_WANTED, "Standby copies that the volume's services ask for."));
-    write_counts(out, all, /* wanted= */ true);
-    buf_str(out, HEAD(COPIES, "Standby copies on live hosts."));
-    write_counts(out, all, /* wanted= */ false);
-    buf_str(out, HEAD(COPY_AGE, "Age of the copy on a standby."));
-    for (uint32_t i = 0; i < all->volumes_n; i++) {
-        const struct volume_info *v = &all->volumes[i];
-
-        for (uint32_t k = 0; k < v->copies_n; k++) {
-            if (!v->copies[k].time_ms)
-                continue;
-            begin_sample(out, COPY_AGE, "volume", v->name);
-            metrics_label(out, ",host", v->copies[k].host);
-            end_with_age(out, v->copies[k].age_ms);
-        }
-    }
+    if (scale == METRIC_WHOLE)
+        buf_printf(out, "%" PRIu64 "\n", value);
+    else
+        buf_printf(out, "%" PRIu64 ".%0*" PRIu64 "\n", value / scale, scale == METRIC_MILLI ? 3 : 6,
+                   value % scale);
 }
 
-void metrics_data_backups(struct buf *out, const struct backup_list *all)
+static void write_histogram(struct buf *out, const struct metric_family *f,
+                            const struct metric_point *p, const char *const *bounds)
 {
-    buf_str(out, HEAD(BACKUP_AGE, "Age of the last backup of the service's oldest replica."));
-    for (uint32_t i = 0; i < all->backups_n;) {
-        struct bytes service = all->backups[i].service;
-        uint64_t age_ms = 0;
-        bool complete = true;
+    uint64_t count = 0;
 
-        for (; i < all->backups_n && bytes_equal(all->backups[i].service, service); i++) {
-            complete = complete && all->backups[i].saved_ms;
-            age_ms = all->backups[i].age_ms > age_ms ? all->backups[i].age_ms : age_ms;
-        }
-        if (!complete)
+    for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
+        count += p->buckets[i];
+        begin_sample(out, f, "_bucket", p, bounds[i]);
+        end_sample(out, count, METRIC_WHOLE);
+    }
+    begin_sample(out, f, "_sum", p, /* bound= */ NULL);
+    end_sample(out, p->value, f->scale);
+    begin_sample(out, f, "_count", p, /* bound= */ NULL);
+    end_sample(out, count, METRIC_WHOLE);
+}
+
+static void write_family(struct buf *out, const struct metric_family *f, const char *const *bounds)
+{
+    static const char *const types[] = {
+        [METRIC_GAUGE] = "gauge", [METRIC_COUNTER] = "counter", [METRIC_HISTOGRAM] = "histogram"};
+
+    buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", f->name, f->help, f->name, types[f->type]);
+    for (size_t i = 0; i < f->points_n; i++) {
+        if (f->type == METRIC_HISTOGRAM) {
+            write_histogram(out, f, &f->points[i], bounds);
             continue;
-        begin_sample(out, BACKUP_AGE, "service", service);
-        end_with_age(out, age_ms);
+        }
+        begin_sample(out, f, "", &f->points[i], /* bound= */ NULL);
+        end_sample(out, f->points[i].value, f->scale);
     }
+}
+
+void metrics_data_write(struct buf *out, const struct metrics_report *report)
+{
+    static const uint32_t bounds_us[LATENCY_BUCKETS - 1] = {LATENCY_BOUNDS_US};
+    const char *bounds[LATENCY_BUCKETS] = {[LATENCY_BUCKETS - 1] = "+Inf"};
+    const struct metric_family *families;
+    struct arena mem = {0};
+    size_t n = metric_families_list(&families, report, &mem);
+
+    for (size_t i = 0; i < LATENCY_BUCKETS - 1; i++)
+        bounds[i] = arena_printf(&mem, "%g", bounds_us[i] / 1e6);
+    for (size_t i = 0; i < n; i++)
+        write_family(out, &families[i], bounds);
+    arena_deinit(&mem);
 }

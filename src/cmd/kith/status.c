@@ -4,7 +4,10 @@
 #include "wire/gen/alert.h"
 #include "wire/gen/backup.h"
 #include "wire/gen/https.h"
+#include "wire/gen/telemetry.h"
 #include "wire/gen/volume.h"
+
+#define EXPORT_GRACE_MS 60000 /* a receiver that restarts is away for less */
 
 #define ADVICE(f, ...) arena_printf(&(f)->k->mem, __VA_ARGS__)
 
@@ -173,6 +176,41 @@ static void check_certificates(struct findings *f)
         findings_add(f, FINDING_OK, "certificates", NULL, "%u valid", valid);
 }
 
+static bool has_counter(const struct info *info, const char *name)
+{
+    for (uint32_t i = 0; i < info->counters_n; i++) {
+        if (bytes_equal_str(info->counters[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+static void check_telemetry(struct findings *f)
+{
+    const struct telemetry_info *all =
+        fetch(f, "telemetry", WIRE_GET_TELEMETRY, &(struct get_telemetry){0}, WIRE_TELEMETRY_INFO);
+    uint32_t before = f->failures + f->warnings;
+
+    for (uint32_t i = 0; all && i < all->exports_n; i++) {
+        const struct export_info *e = &all->exports[i];
+
+        if (e->failing_ms)
+            findings_add(f,
+                         ask_wall_ms() - e->failing_ms > EXPORT_GRACE_MS ? FINDING_FAILED
+                                                                         : FINDING_WARNING,
+                         "telemetry", "Check the receiver, and see `kith telemetry`.",
+                         "%s fails on " BYTES_FMT ": " BYTES_FMT, telemetry_sink_name(e->sink),
+                         BYTES_ARG(e->host), BYTES_ARG(e->error));
+        else if (!e->reported_ms)
+            findings_add(f, FINDING_WARNING, "telemetry",
+                         "A host with an older version exports nothing until it is upgraded.",
+                         BYTES_FMT " has not reported on %s", BYTES_ARG(e->host),
+                         telemetry_sink_name(e->sink));
+    }
+    if (all && f->failures + f->warnings == before)
+        findings_add(f, FINDING_OK, "telemetry", NULL, "no export is failing");
+}
+
 static void check_alerts(struct findings *f)
 {
     const struct alert_list *all =
@@ -196,8 +234,9 @@ int kith_status(struct kith *k)
 {
     struct findings f = {.k = k};
     int status;
+    const struct info *info = ask(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
 
-    if (!ask(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status))
+    if (!info)
         return status;
     const struct member_list *hosts =
         fetch(&f, "hosts", WIRE_GET_MEMBERS, &(struct get_members){.all = true}, WIRE_MEMBER_LIST);
@@ -208,6 +247,8 @@ int kith_status(struct kith *k)
     check_volumes(&f);
     check_backups(&f);
     check_certificates(&f);
+    if (has_counter(info, "telemetry.sinks"))
+        check_telemetry(&f);
     check_alerts(&f);
     return findings_print(&f);
 }

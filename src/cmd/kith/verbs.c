@@ -500,6 +500,7 @@ static const struct verb_table *const tables[] = {&own,
                                                   &verbs_of_ingress,
                                                   &verbs_of_keys,
                                                   &verbs_of_stacks,
+                                                  &verbs_of_telemetry,
                                                   &verbs_of_trust,
                                                   &verbs_of_volumes,
                                                   &verbs_of_backups};

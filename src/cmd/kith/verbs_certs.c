@@ -26,7 +26,7 @@ static int change(struct kith *k, enum wire_kind kind, const void *request)
     return ask_and_show(k, kind, request, WIRE_DONE, VIEW_LIST);
 }
 
-static int read_ca_certificates(struct kith *k, const char *path, struct bytes *ret)
+int verbs_read_ca_certificates(struct kith *k, const char *path, struct bytes *ret)
 {
     struct buf text = {0};
     int r = file_read(&text, path, ENABLE_HTTPS_CA_CERTIFICATES_MAX);
@@ -51,7 +51,7 @@ static int enable(struct kith *k)
                              .email = bytes_str(kith_word(k, 0)),
                              .directory = bytes_str(a->text[FLAG_CA] ? a->text[FLAG_CA] : "")};
     int status = a->text[FLAG_CA_CERT]
-                     ? read_ca_certificates(k, a->text[FLAG_CA_CERT], &r.ca_certificates)
+                     ? verbs_read_ca_certificates(k, a->text[FLAG_CA_CERT], &r.ca_certificates)
                      : KITH_DONE;
 
     return status ? status : change(k, WIRE_ENABLE_HTTPS, &r);

@@ -7,6 +7,7 @@
 #include "wire/gen/batch.h"
 #include "wire/gen/bridge.h"
 #include "wire/gen/heal.h"
+#include "wire/telemetry_rules.h"
 
 #define NAMED_MAX PUT_ROLES_ROLES_MAX_ITEMS /* objects that a request names beside its needs */
 #define NAMED_FEW 3 /* and one that puts no roles: a token's name, accessor and issuer */
@@ -268,6 +269,28 @@ static void tell_residency(struct telling *x, const struct put_residency *reques
         buf_printf(&x->detail, "rules: %u", (unsigned)request->rules_n);
 }
 
+/* Where the data goes. A refused URL may hold a password. */
+static void tell_telemetry(struct telling *x, const struct telemetry_settings *s)
+{
+    uint32_t sinks = telemetry_rules_sinks(s);
+    struct buf why = {0};
+    bool valid = telemetry_rules_check(s, &why);
+
+    buf_deinit(&why);
+    buf_str(&x->detail, sinks ? "" : "off");
+    for (unsigned i = 0; valid && i < TELEMETRY_SINKS; i++) {
+        enum telemetry_sink sink = (enum telemetry_sink)i;
+
+        if (!(sinks & TELEMETRY_SINK_BIT(sink)))
+            continue;
+        buf_str(&x->detail, x->detail.len ? ", " : "");
+        if (sink == TELEMETRY_SINK_SYSLOG && s->syslog.len)
+            buf_printf(&x->detail, "syslog " BYTES_FMT, BYTES_ARG(s->syslog));
+        else if (!telemetry_rules_url(&x->detail, s, sink))
+            buf_str(&x->detail, telemetry_sink_name(sink));
+    }
+}
+
 static void tell_login(struct telling *x, const struct put_login *request)
 {
     name(x, "issuer", request->login.name);
@@ -322,6 +345,8 @@ static bool tell(struct telling *x, enum wire_kind kind, const void *request)
         name(x, "realm", ((const struct take_realm *)request)->name);
     else if (kind == WIRE_PUT_AUDIT_SETTINGS)
         tell_settings(x, request);
+    else if (kind == WIRE_PUT_TELEMETRY)
+        tell_telemetry(x, &((const struct put_telemetry *)request)->settings);
     else if (kind == WIRE_PUT_RESIDENCY)
         tell_residency(x, request);
     else if (kind == WIRE_PUT_HEAL_FLOWS)

@@ -651,6 +651,9 @@ static const struct line lines[] = {
     ALL(DISABLE_HTTPS, RUN, CLUSTER),
     ALL(RETRY_CERTIFICATES, RUN, CLUSTER),
     ALL(PUT_HTTPS_DNS, RUN, ANY), /* a provider gets any secret, and may be any program */
+    ALL(GET_TELEMETRY, SEE, CLUSTER),
+    ALL(PUT_TELEMETRY, GRANT, ANY), /* it sends any secret, and all logs, to any server */
+    HERE(GET_METRICS_REPORT, SEE, AGENT),
 
     ALL(GET_AUDIT, READ, ACCESS),
     ALL(GET_AUDIT_HEADS, READ, ACCESS),

@@ -65,6 +65,12 @@ struct control_metrics_since {
     uint64_t took_us; /* by these checks together */
 };
 
+/* Of an instance here, since this daemon started. */
+struct local_usage {
+    bool measured;
+    uint64_t cpu_us, memory_bytes;
+};
+
 /* Of one whose folder has a limit, see disk_limit.h. */
 struct disk_watch {     /* zeroed: it was not looked at */
     kith_time next_us;  /* when it is to be measured */
@@ -176,6 +182,7 @@ struct local {
     struct check_log results;
     struct uptime uptime;
     struct control_metrics_since figures;
+    struct local_usage usage;
     struct restarts history;
     kith_time at_us;    /* when host_settle() looks at it though nothing has changed, */
     bool rests;         /* and whether local_rests(), when it last did */

@@ -78,7 +78,8 @@ static void tell_instance(struct telling *w, struct local *i, const struct servi
          since->checks ? since->took_us / since->checks : none, FIGURE_UNIT_MS,
          /* adds_up= */ false);
     tell_in_time(w, s, name, since->checks ? since->took_us / since->checks : none);
-    w->processes[w->processes_n++] = (struct metric_process){.of = name, .pid = i->pid};
+    w->processes[w->processes_n++] =
+        (struct metric_process){.of = name, .pid = i->pid, .instance = i->id};
     *since = (struct control_metrics_since){.restarts = i->restarts};
 }
 

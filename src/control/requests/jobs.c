@@ -78,6 +78,31 @@ static uint32_t list_runs(struct context *c, struct turn *t, const struct servic
     return n;
 }
 
+struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct service *s)
+{
+    struct arena mem = {0};
+    struct job_info *runs;
+    uint32_t n = list_runs(c, t, s, &mem, &runs);
+    struct job_metrics ret = {.service = s->row.name, .next_ms = runs[0].next_ms};
+
+    for (const struct job_info *run = runs; run < runs + n && !ulid_is_zero(&run->id); run++) {
+        bool over = run->lost || run->ended_ms;
+        bool succeeded = !run->lost && run->ended_ms && run->exit_status == 0;
+
+        ret.active += !over;
+        if (succeeded && !ret.succeeded_ms)
+            ret.succeeded_ms = run->ended_ms;
+        if (!over || ret.finished)
+            continue;
+        ret.finished = true;
+        ret.failed = !succeeded;
+        if (run->started_ms && run->ended_ms > run->started_ms)
+            ret.duration_ms = (uint64_t)(run->ended_ms - run->started_ms);
+    }
+    arena_deinit(&mem);
+    return ret;
+}
+
 /* ---- in words ---- */
 
 static const char *clock_text(int64_t ms, struct arena *mem)

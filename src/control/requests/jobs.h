@@ -5,6 +5,7 @@
  * run immediately.
  */
 #include "state/turn.h"
+#include "wire/gen/metrics.h"
 
 struct context;
 struct lines;
@@ -15,5 +16,8 @@ void jobs_answer(struct context *c, struct turn *t, const struct incoming *in);
 /* How its last run went, and when the next one is due, as lines of `why`. */
 void jobs_explain(struct lines *l, struct context *c, struct turn *t, const struct service *s);
 void jobs_run(struct place *place, struct context *c, struct turn *t, const struct incoming *in);
+
+/* Without its stack. */
+struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct service *s);
 
 #endif

@@ -34,11 +34,13 @@
 #include "control/requests/https_requests.h"
 #include "control/requests/ingress_requests.h"
 #include "control/requests/jobs.h"
+#include "control/requests/metrics_report.h"
 #include "control/requests/outlook.h"
 #include "control/requests/port_report.h"
 #include "control/requests/registry.h"
 #include "control/requests/rollout.h"
 #include "control/requests/stack_requests.h"
+#include "control/requests/telemetry_requests.h"
 #include "control/requests/why_not.h"
 #include "control/secrets/secret_requests.h"
 
@@ -476,6 +478,23 @@ static bool receive_ingress(struct control *c, struct turn *t, const struct inco
     return true;
 }
 
+static bool receive_telemetry(struct control *c, struct turn *t, const struct incoming *in)
+{
+    uint32_t kind = in->envelope->kind;
+
+    if (kind != WIRE_GET_TELEMETRY && kind != WIRE_PUT_TELEMETRY && kind != WIRE_GET_METRICS_REPORT)
+        return false;
+    if (!allowed(t, in, authority_verb_of(kind), (struct bytes){0}))
+        ; /* it has been answered */
+    else if (kind == WIRE_GET_METRICS_REPORT)
+        metrics_report_answer(c, t, in);
+    else if (kind == WIRE_GET_TELEMETRY)
+        telemetry_answer_get(&c->exporting, &c->context, t, in);
+    else
+        telemetry_answer_put(&c->context, t, in);
+    return true;
+}
+
 static bool receive_stacks(struct control *c, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
@@ -516,7 +535,7 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
         receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
         receive_stacks(c, t, in) || receive_flags(c, t, in) || receive_graph(c, t, in) ||
         receive_votes(c, t, in) || receive_registry(c, t, in) || receive_storage(c, t, in) ||
-        receive_ingress(c, t, in))
+        receive_ingress(c, t, in) || receive_telemetry(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:

@@ -2,6 +2,7 @@
 
 #include "base/label.h"
 #include "control/catalog/certificate_rows.h"
+#include "control/catalog/telemetry_rows.h"
 #include "control/common/reply.h"
 
 #define NAMED_MAX 3 /* services that a message names */
@@ -186,6 +187,12 @@ static void drop(const struct context *c, struct turn *t, const struct incoming 
                   "the secret " BYTES_FMT
                   " is used by the DNS challenge: change that with `kith certs dns` first",
                   BYTES_ARG(name));
+    } else if (telemetry_rows_use_secret(t->state, name)) {
+        turn_fail(
+            t, in, FAIL_CODE_REJECTED,
+            "the secret " BYTES_FMT
+            " is the value of a telemetry header: change that with `kith telemetry set` first",
+            BYTES_ARG(name));
     } else if (users.n) {
         print_users(&text, &users);
         turn_fail(t, in, FAIL_CODE_REJECTED,

@@ -176,3 +176,22 @@ int64_t backup_list_saved_ms(const struct turn *t, const struct service *s, cons
     arena_deinit(&mem);
     return saved_ms;
 }
+
+struct backup_metrics backup_list_metrics(const struct context *c, const struct turn *t,
+                                          const struct service *s)
+{
+    struct arena mem = {0};
+    const struct backup_scope *scopes;
+    uint32_t n = backup_scopes(&scopes, &c->catalog, s, &mem);
+    struct backup_metrics ret = {.service = s->row.name, .complete = n > 0};
+
+    for (uint32_t k = 0; k < n && ret.complete; k++) {
+        struct backup_status_row status = backup_status_of(t->state, &s->id, &scopes[k].slot, &mem);
+        uint64_t age_ms = backup_age_ms(s, &status, t->wall_us / KITH_MS);
+
+        ret.complete = status.saved_ms != 0;
+        ret.age_ms = age_ms > ret.age_ms ? age_ms : ret.age_ms;
+    }
+    arena_deinit(&mem);
+    return ret;
+}

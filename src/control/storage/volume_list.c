@@ -65,23 +65,64 @@ static uint32_t copies_wanted(const struct catalog *c, const struct volume *v,
     return most;
 }
 
+static const struct service **list_users(const struct catalog *c, uint32_t *ret_n,
+                                         struct arena *mem)
+{
+    const struct service *s,
+        **users = arena_array(mem, c->known + 1, sizeof(const struct service *));
+
+    *ret_n = 0;
+    SERVICES_FOREACH(s, c)
+    {
+        if (c->volumes.count && service_kept(c, s) &&
+            spec_uses_volumes(&c->volumes, service_spec(c, s)))
+            users[(*ret_n)++] = s;
+    }
+    return users;
+}
+
+uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *c,
+                             const struct turn *t, struct arena *mem)
+{
+    const struct volumes *all = &c->catalog.volumes;
+    uint32_t n = 0, users_n = 0;
+    const struct service **users =
+        c->catalog.copied ? list_users(&c->catalog, &users_n, mem) : NULL;
+
+    *ret = arena_array(mem, all->count + 1, sizeof(**ret));
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (v->state == VOLUME_STATE_REMOVING || volumes_find(all, v->name) != v)
+            continue;
+        struct volume_info info = describe(c, t, v);
+
+        copy_status_describe(&info, &c->catalog, t, v,
+                             copies_wanted(&c->catalog, v, users, users_n), mem);
+        (*ret)[n++] = (struct volume_metrics){.name = v->name,
+                                              .stack = v->stack,
+                                              .owner = v->service,
+                                              .bytes = info.bytes,
+                                              .available = ulid_is_zero(&v->home) ||
+                                                           node_lives(&c->catalog, &v->home) ||
+                                                           node_restarts(&c->catalog, &v->home),
+                                              .copies_wanted = info.copies_wanted,
+                                              .copies = info.copies,
+                                              .copies_n = info.copies_n};
+    }
+    return n;
+}
+
 static void answer(const struct context *c, struct turn *t, const struct incoming *in,
                    const struct get_volumes *request, struct arena *mem)
 {
     const struct volumes *all = &c->catalog.volumes;
     const struct volume *named = volumes_find(all, request->name);
     struct volume_info *infos = arena_array(mem, all->count + 1, sizeof(*infos));
-    const struct service *s,
-        **users = arena_array(mem, c->catalog.known + 1, sizeof(const struct service *));
-    uint32_t count = 0, users_n = 0;
+    uint32_t count = 0, users_n;
+    const struct service **users = list_users(&c->catalog, &users_n, mem);
     struct buf out = {0};
 
-    SERVICES_FOREACH(s, &c->catalog)
-    {
-        if (all->count && service_kept(&c->catalog, s) &&
-            spec_uses_volumes(all, service_spec(&c->catalog, s)))
-            users[users_n++] = s;
-    }
     for (uint32_t k = 0; k < all->count; k++) {
         if ((request->stack.len && !bytes_equal(request->stack, all->items[k].stack)) ||
             (request->name.len && &all->items[k] != named))

@@ -2,7 +2,12 @@
 #define KITH_CONTROL_VOLUME_LIST_H
 /* Message get_volumes. */
 #include "control/common/context.h"
+#include "wire/gen/metrics.h"
 
 void volume_list_answer(const struct context *c, struct turn *t, const struct incoming *in);
+
+/* The volumes that are not being removed, in mem. Returns their number. */
+uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *c,
+                             const struct turn *t, struct arena *mem);
 
 #endif

@@ -6,6 +6,7 @@
 #include "daemon/mesh/ingress_certs.h"
 #include "daemon/mesh/ingress_ports.h"
 #include "daemon/mesh/proxy.h"
+#include "daemon/telemetry/telemetry.h"
 #include "mesh/haproxy_config.h"
 #include "mesh/haproxy_steps.h"
 #include "mesh/haproxy_tls.h"
@@ -34,6 +35,7 @@
 
 struct mesh_actor {
     const struct mesh_actor_config *config;
+    struct telemetry *telemetry;
     zsock_t *pipe;
     struct pollset set;
     struct pollset_item jobs;
@@ -329,10 +331,21 @@ static void tell_refusal(struct mesh_actor *a, struct bytes line)
     buf_deinit(&text);
 }
 
+static void take_request(struct mesh_actor *a, struct bytes line, kith_time now_us)
+{
+    struct request r;
+    int result = request_read(&r, line);
+    if (result != REQUEST_BAD && r.span.len > 0)
+        telemetry_give_span(a->telemetry, line);
+    if (result != 0)
+        return;
+    steering_note(&a->mesh, &r, now_ms(now_us));
+    a->active = true;
+}
+
 static void take_requests(struct mesh_actor *a, kith_time now_us)
 {
     struct buf lines = {0};
-    struct request r;
     if (now_us < a->read_us)
         return;
     unsigned count = proxy_requests(a->proxy, &lines);
@@ -345,12 +358,10 @@ static void take_requests(struct mesh_actor *a, kith_time now_us)
     while (rest.len > 0) {
         const uint8_t *end = memchr(rest.data, '\n', rest.len);
         size_t len = end != NULL ? (size_t)(end - rest.data) : rest.len;
-        if (rest.data[0] == REFUSAL_MARK[0]) {
+        if (rest.data[0] == REFUSAL_MARK[0])
             tell_refusal(a, bytes_of(rest.data, len));
-        } else if (request_read(&r, bytes_of(rest.data, len)) == 0) {
-            steering_note(&a->mesh, &r, now_ms(now_us));
-            a->active = true;
-        }
+        else
+            take_request(a, bytes_of(rest.data, len), now_us);
         len += end != NULL;
         rest = bytes_of(rest.data + len, rest.len - len);
     }
@@ -404,6 +415,15 @@ static void take_trust(struct mesh_actor *a, const struct effect_mesh_trust *e)
     mesh_trust(&a->mesh, e);
     if (e->notice_ms > 0)
         a->start_us = clock_now_us() + e->notice_ms * KITH_MS;
+}
+
+static void follow_tracing(struct mesh_actor *a)
+{
+    struct mesh_tracing now;
+    now.on = telemetry_sampling(a->telemetry, &now.sample_ppm);
+    if (now.on != a->mesh.tracing.on || now.sample_ppm != a->mesh.tracing.sample_ppm)
+        a->mesh.renewed = true;
+    a->mesh.tracing = now;
 }
 
 static void take_effect(struct mesh_actor *a, const struct effect *e)
@@ -508,6 +528,7 @@ static void turn(struct mesh_actor *a, bool *ret_end)
             proxy_end(a->proxy);
         job_free(j);
     }
+    follow_tracing(a);
     steer(a, now_us);
     settle(a, now_us);
     every_second(a, now_us);
@@ -524,10 +545,9 @@ static void read_former(struct mesh_actor *a)
 
 static void actor(zsock_t *pipe, void *arg)
 {
-    struct mesh_actor *a = mem_alloc(sizeof *a);
-    const struct mesh_actor_config *c = arg;
+    struct mesh_actor *a = arg;
+    const struct mesh_actor_config *c = a->config;
     bool end = false;
-    a->config = c;
     a->pipe = pipe;
     entry_certs_init(&a->papers, &c->entry, c->check_certificates);
     (void)entry_certs_look(&a->papers);
@@ -567,7 +587,10 @@ void mesh_actor_leave(zactor_t *mesh)
         mail_send(zactor_sock(mesh), mem_alloc(sizeof(struct job)));
 }
 
-zactor_t *mesh_actor_new(const struct mesh_actor_config *config)
+zactor_t *mesh_actor_new(const struct mesh_actor_config *config, struct telemetry *telemetry)
 {
-    return zactor_new(actor, (void *)(uintptr_t)config);
+    struct mesh_actor *a = mem_alloc(sizeof *a);
+    a->config = config;
+    a->telemetry = telemetry;
+    return zactor_new(actor, a);
 }

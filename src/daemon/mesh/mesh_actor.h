@@ -22,6 +22,8 @@
 #define MESH_ACTOR_READ_US (10 * KITH_MS)
 #define MESH_ACTOR_SOON_US (1 * KITH_MS) /* instead, while many come */
 
+struct telemetry;
+
 struct mesh_actor_config { /* used until the actor has ended */
     const char *data, *kith_run;
     const char
@@ -33,7 +35,8 @@ struct mesh_actor_config { /* used until the actor has ended */
 
 /* Whether a former daemon used it. */
 bool mesh_actor_was_here(const char *data);
-zactor_t *mesh_actor_new(const struct mesh_actor_config *config);
+/* `telemetry` says whether to trace, and gets the spans; it outlives the actor. */
+zactor_t *mesh_actor_new(const struct mesh_actor_config *config, struct telemetry *telemetry);
 /* Nothing runs here any more: HAProxy ends before the actor does. Fine with NULL. */
 void mesh_actor_leave(zactor_t *mesh);
 

@@ -1,5 +1,7 @@
 #include "daemon/mesh/request_socket.h"
 
+#include "mesh/requests.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,8 +9,6 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
-
-#define LINE_MAX_BYTES 1024
 
 int request_socket_open(const char *path)
 {
@@ -45,7 +45,7 @@ static bool is_from(struct msghdr *m, const struct request_senders *from)
 
 unsigned request_socket_read(int fd, const struct request_senders *from, struct buf *ret)
 {
-    char line[LINE_MAX_BYTES];
+    char line[REQUEST_LINE_MAX];
     union {
         struct cmsghdr align;
         char bytes[CMSG_SPACE(sizeof(struct ucred))];

@@ -31,6 +31,8 @@ struct recorder {
     unsigned steps;    /* since the file's pages were given back */
     struct history_point *points;
     size_t points_n;
+    struct metric_usage *usages; /* like the points, of the step that is being recorded */
+    uint32_t usages_n;
     struct report *next; /* EVENT_MEASURE with what was measured last; NULL: nothing was yet */
     struct disk_trend disk;
     struct anomaly_watch odd;
@@ -62,9 +64,15 @@ static void add_usage(struct recorder *r, const struct effect_metrics *e, kith_t
 {
     struct usage_sum *sums = arena_array(mem, e->processes_n, sizeof *sums);
     usage_look(r->usage, e->processes, e->processes_n, sums);
+    r->usages = arena_array(mem, e->processes_n, sizeof *r->usages);
+    r->usages_n = 0;
     for (uint32_t i = 0; i < e->processes_n; i++) {
         const struct bytes of = e->processes[i].of;
         bool known = sums[i].cpu_known && since_us > 0;
+        if (known)
+            r->usages[r->usages_n++] = (struct metric_usage){.instance = e->processes[i].instance,
+                                                             .cpu_us = sums[i].cpu_us,
+                                                             .memory_bytes = sums[i].memory_bytes};
         add(r, bytes_str(arena_printf(mem, BYTES_FMT "/cpu", BYTES_ARG(of))), FIGURE_UNIT_PERCENT,
             known ? sums[i].cpu_us * 100000 / (uint64_t)since_us : METRIC_NONE,
             /* adds_up= */ false);
@@ -121,6 +129,10 @@ static void keep_for_alerts(struct recorder *r, const struct effect_metrics *e)
     m->figures_n += needs_watch_look(&r->needs, history_file_content(r->config->file), e->needs,
                                      e->needs_n, r->over_s, figures + m->figures_n, &next->mem);
     m->figures = figures;
+    struct metric_usage *usages = arena_array(&next->mem, r->usages_n, sizeof *usages);
+    for (; m->usages_n < r->usages_n; m->usages_n++)
+        usages[m->usages_n] = r->usages[m->usages_n];
+    m->usages = usages;
     report_free(r->next);
     r->next = next;
 }

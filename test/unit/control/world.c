@@ -322,6 +322,7 @@ static void take_event(struct node *n, struct turn *t, struct pending *p)
         control_network(n->control, t, &p->event);
         break;
     case EVENT_ACME:
+    case EVENT_TELEMETRY:
     case EVENT_REMEDIATED:
     case EVENT_NOTIFIED:
         control_acted(n->control, t, &p->event);

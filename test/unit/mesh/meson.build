@@ -5,6 +5,7 @@ unit_modules = [
     'haproxy_steps',
     'haproxy_tls',
     'mesh_relay',
+    'mesh_traffic',
     'refusals',
     'reloads',
     'requests',

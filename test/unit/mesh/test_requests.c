@@ -56,11 +56,39 @@ static void what_is_no_such_line_is_passed_over(void **state)
         assert_int_not_equal(request_read(&r, bytes_str(others[i])), 0);
 }
 
+static void a_sampled_request_has_a_span(void **state)
+{
+    (void)state;
+    struct arena mem = {0};
+    struct request r;
+    struct request_span s;
+
+    assert_int_equal(request_read(&r, bytes_str("web web " SERVER " 200 -- 0 9 us 0 1 _in - 2000")),
+                     0);
+    assert_true(r.origin == REQUEST_OUTSIDE && !r.span.len);
+    assert_int_equal(
+        request_read(
+            &r,
+            bytes_str(
+                "web .again.http here 200 -- 0 9 us 0 1 _ "
+                "4bf92f3577b34da6a3ce929d0e0e4736:00f067aa0ba902b7:b7ad6b7169203331:3000:474554:-:612062:2F613B62 2000")),
+        REQUEST_HANDED_ON);
+    assert_int_equal(request_read_span(&s, &r, &mem), 0);
+    assert_true(s.trace[15] == 0x36 && s.id[1] == 0xf0 && s.has_parent && s.parent[0] == 0xb7);
+    assert_true(bytes_equal_str(s.method, "GET") && !s.scheme.len &&
+                bytes_equal_str(s.host, "a b") && bytes_equal_str(s.path, "/a"));
+    assert_int_equal(s.end_us, 3000); /* never before its start */
+    r.span.len = 40;
+    assert_int_equal(request_read_span(&s, &r, &mem), REQUEST_BAD);
+    arena_deinit(&mem);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_line_says_who_answered_and_how),
         cmocka_unit_test(who_is_to_blame),
+        cmocka_unit_test(a_sampled_request_has_a_span),
         cmocka_unit_test(what_is_no_such_line_is_passed_over),
     };
 

@@ -1,6 +1,7 @@
 #include "api/v1/metrics.h"
 #include "api/v1/metrics_data.h"
 #include "api/v1/metrics_json.h"
+#include "base/latency_buckets.h"
 
 #include "../../http/stand.h"
 #include "test.h"
@@ -65,6 +66,18 @@ static void consul_has_them_in_json(void **state)
     buf_deinit(&out);
 }
 
+static int reply(enum wire_kind asked, enum wire_kind kind, const void *answer)
+{
+    struct buf payload = {0};
+
+    assert_int_equal(s.x.ask, asked);
+    wire_encode(&payload, frame_kind(kind)->type, answer);
+    int status = (int)stand_reply(&s, kind, buf_bytes(&payload));
+
+    buf_deinit(&payload);
+    return status;
+}
+
 static void all_is_shown_when_the_peer_has_answered(void **state)
 {
     (void)state;
@@ -81,7 +94,9 @@ static void all_is_shown_when_the_peer_has_answered(void **state)
     info_encode(&payload, &info);
     assert_int_equal(stand_get(&s, "/metrics"), 0);
     assert_int_equal(s.x.ask, WIRE_GET_INFO);
-    assert_int_equal(stand_reply(&s, WIRE_INFO, buf_bytes(&payload)), 200);
+    assert_int_equal(stand_reply(&s, WIRE_INFO, buf_bytes(&payload)), 0);
+    assert_int_equal(
+        reply(WIRE_GET_METRICS_REPORT, WIRE_METRICS_REPORT, &(struct metrics_report){0}), 200);
     const char *body = stand_body(&s);
 
     assert_non_null(strstr(body, "\nkith_info{name=\"a\\\"\\\\\",node=\""));
@@ -98,18 +113,6 @@ static void all_is_shown_when_the_peer_has_answered(void **state)
     stand_deinit(&s);
 }
 
-static int reply(enum wire_kind asked, enum wire_kind kind, const void *answer)
-{
-    struct buf payload = {0};
-
-    assert_int_equal(s.x.ask, asked);
-    wire_encode(&payload, frame_kind(kind)->type, answer);
-    int status = (int)stand_reply(&s, kind, buf_bytes(&payload));
-
-    buf_deinit(&payload);
-    return status;
-}
-
 static void only_copies_and_backups_that_exist_have_an_age(void **state)
 {
     (void)state;
@@ -119,27 +122,24 @@ static void only_copies_and_backups_that_exist_have_an_age(void **state)
         {.host = bytes_str("b"), .up = true, .time_ms = 1, .age_ms = 4020},
         {.host = bytes_str("c"), .time_ms = 1, .age_ms = 90000},
         {.host = bytes_str("d"), .up = true}};
-    const struct volume_info volumes[] = {{.id = stand_a, .name = bytes_str("plain")},
-                                          {.id = stand_a,
-                                           .name = bytes_str("rows"),
-                                           .copies = copies,
-                                           .copies_n = 3,
-                                           .copies_wanted = 3}};
-    const struct backup_info backups[] = {
-        {.service = bytes_str("db"), .saved_ms = 1, .age_ms = 7000},
-        {.service = bytes_str("db"), .saved_ms = 1, .age_ms = 2000},
-        {.service = bytes_str("half"), .saved_ms = 1, .age_ms = 1000},
-        {.service = bytes_str("half")}};
+    const struct volume_metrics volumes[] = {{.name = bytes_str("plain")},
+                                             {.name = bytes_str("rows"),
+                                              .stack = bytes_str("shop"),
+                                              .copies = copies,
+                                              .copies_n = 3,
+                                              .copies_wanted = 3}};
+    const struct backup_metrics backups[] = {
+        {.service = bytes_str("db"), .complete = true, .age_ms = 7000},
+        {.service = bytes_str("half"), .age_ms = 1000}};
+    const struct metrics_report report = {
+        .volumes = volumes, .volumes_n = 2, .backups = backups, .backups_n = 2};
 
     stand_init(&s);
     assert_int_equal(stand_get(&s, "/metrics"), 0);
     assert_int_equal(reply(WIRE_GET_INFO, WIRE_INFO,
                            &(struct info){.id = stand_a, .counters = counters, .counters_n = 2}),
                      0);
-    assert_int_equal(reply(WIRE_GET_VOLUMES, WIRE_VOLUME_LIST, &(struct volume_list){volumes, 2}),
-                     0);
-    assert_int_equal(reply(WIRE_GET_BACKUPS, WIRE_BACKUP_LIST, &(struct backup_list){backups, 4}),
-                     200);
+    assert_int_equal(reply(WIRE_GET_METRICS_REPORT, WIRE_METRICS_REPORT, &report), 200);
     const char *body = stand_body(&s);
 
     assert_non_null(strstr(body, "\nkith_volumes_replicated 1\n"));
@@ -149,8 +149,50 @@ static void only_copies_and_backups_that_exist_have_an_age(void **state)
                            "\nkith_volume_copy_age_seconds{volume=\"rows\",host=\"b\"} 4.020\n"
                            "kith_volume_copy_age_seconds{volume=\"rows\",host=\"c\"} 90.000\n#"));
     assert_non_null(strstr(body, "\nkith_backup_age_seconds{service=\"db\"} 7.000\n#"));
-    assert_null(strstr(body, "plain"));
+    assert_non_null(strstr(body, "\nkith_volume_available{volume=\"plain\"} 0\n"));
+    assert_null(strstr(strstr(body, "plain") + 1, "plain"));
     stand_deinit(&s);
+}
+
+static void workloads_have_labels_units_and_cumulative_buckets(void **state)
+{
+    (void)state;
+    const uint64_t responses[] = {0, 0, 3}, buckets[LATENCY_BUCKETS] = {1, 0, 2};
+    const struct mesh_traffic traffic = {.service = bytes_str("web"),
+                                         .stack = bytes_str("shop"),
+                                         .ingress = true,
+                                         .responses = responses,
+                                         .responses_n = 3,
+                                         .buckets = buckets,
+                                         .buckets_n = LATENCY_BUCKETS,
+                                         .sum_us = 9001};
+    const struct certificate_metrics certificate = {
+        .name = bytes_str("a.example"), .service = bytes_str("web"), .expires_ms = 5250};
+    const struct queue_metrics queues[] = {
+        {.name = bytes_str("a\"b"), .metric = bytes_str("dead"), .value = 4},
+        {.name = bytes_str("log"), .stream = true, .metric = bytes_str("dead"), .value = 5}};
+    static const char *const lines[] = {
+        "\nkith_ingress_requests_total{service=\"web\",stack=\"shop\",class=\"2xx\"} 3\n#",
+        "_bucket{service=\"web\",stack=\"shop\",le=\"0.0025\"} 1\n",
+        "_bucket{service=\"web\",stack=\"shop\",le=\"+Inf\"} 3\n",
+        "_sum{service=\"web\",stack=\"shop\"} 0.009001\n",
+        "\nkith_certificate_expiry_timestamp_seconds{service=\"web\",name=\"a.example\"} 5.250\n",
+        "\nkith_queue_dead_letters{queue=\"a\\\"b\"} 4\n",
+        "\nkith_stream_dead_letters{stream=\"log\"} 5\n",
+        "\nkith_metrics_omitted_objects 7\n"};
+    struct buf out = {0};
+
+    metrics_data_write(&out, &(struct metrics_report){.traffic = &traffic,
+                                                      .traffic_n = 1,
+                                                      .certificates = &certificate,
+                                                      .certificates_n = 1,
+                                                      .queues = queues,
+                                                      .queues_n = 2,
+                                                      .omitted = 7});
+    for (size_t i = 0; i < sizeof(lines) / sizeof(*lines); i++)
+        assert_non_null(strstr(buf_cstr(&out), lines[i]));
+    assert_null(strstr(buf_cstr(&out), "\nkith_mesh_"));
+    buf_deinit(&out);
 }
 
 int main(void)
@@ -160,6 +202,7 @@ int main(void)
         cmocka_unit_test(consul_has_them_in_json),
         cmocka_unit_test(all_is_shown_when_the_peer_has_answered),
         cmocka_unit_test(only_copies_and_backups_that_exist_have_an_age),
+        cmocka_unit_test(workloads_have_labels_units_and_cumulative_buckets),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,21 @@
+#ifndef KITH_DAEMON_OTLP_METRICS_H
+#define KITH_DAEMON_OTLP_METRICS_H
+/*
+ * Turns metric families into ExportMetricsServiceRequests. The names and labels are those of /metrics. Counters and
+ * histograms are cumulative. The resource is the service `kith`, with the host's name as its instance. No I/O.
+ */
+#include "daemon/telemetry/otlp.h"
+#include "view/metric_families.h"
+
+struct otlp_metrics { /* what is left to encode */
+    const struct metric_family *families;
+    size_t families_n;
+    size_t point; /* of the first family */
+    kith_time wall_us;
+};
+
+/* Appends one request of about OTLP_REQUEST_BYTES at most. Returns its number of points; 0: none was left. */
+uint64_t otlp_metrics_encode(struct buf *out, struct otlp_metrics *left,
+                             const struct effect_telemetry *config);
+
+#endif

@@ -1,0 +1,28 @@
+#ifndef KITH_DAEMON_OTLP_RESPONSE_H
+#define KITH_DAEMON_OTLP_RESPONSE_H
+/* What the response of an OTLP/HTTP receiver means. Source: the OTLP specification, "OTLP/HTTP Response". No I/O. */
+#include "os/http_post.h"
+#include "wire/gen/telemetry.h"
+
+#define OTLP_RETRY_AFTER_MAX (5 * KITH_MIN) /* a longer Retry-After is shortened to this */
+
+enum otlp_verdict {
+    OTLP_ACCEPTED,  /* perhaps without some items: see `rejected` */
+    OTLP_RETRY,     /* no response, or 429, 502, 503 or 504: send it again after `retry_us` */
+    OTLP_REJECTED,  /* any other status: the same request must not be sent again */
+    OTLP_CANCELLED, /* the task is to stop; the request may have arrived */
+};
+
+struct otlp_outcome {
+    enum otlp_verdict verdict;
+    long status; /* 0: there was no response */
+    kith_time retry_us;
+    uint64_t rejected;
+    char message[EXPORT_STATUS_ERROR_MAX + 1]; /* one line of UTF-8; empty: no error or warning */
+};
+
+/* A receiver's text that quotes one of the secrets of `config` is withheld. `retry_us` is only the Retry-After. */
+struct otlp_outcome otlp_response_read(const struct http_post_result *r,
+                                       const struct effect_telemetry *config);
+
+#endif

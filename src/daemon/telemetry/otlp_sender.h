@@ -1,0 +1,27 @@
+#ifndef KITH_DAEMON_OTLP_SENDER_H
+#define KITH_DAEMON_OTLP_SENDER_H
+/*
+ * Sends the requests of one task (task.h) to its OTLP/HTTP endpoint, in protobuf, one at a time. It records each
+ * outcome in the state of the task's sink. The caller counts what it then gives up, with telemetry_dropped().
+ */
+#include "daemon/telemetry/otlp_response.h"
+#include "daemon/telemetry/task.h"
+
+#define OTLP_TIMEOUT (10 * KITH_SEC)
+#define OTLP_FLUSH   (300 * KITH_MS)
+#define OTLP_BACKOFF_MIN                                                                           \
+    (500 * KITH_MS) /* doubles with each failure; up to half of it is taken off at random */
+#define OTLP_BACKOFF_MAX (15 * KITH_SEC)
+
+struct otlp_sender;
+
+struct otlp_sender *otlp_sender_new(struct telemetry_task *task); /* borrowed */
+void otlp_sender_free(struct otlp_sender *s);
+
+/* One attempt with `items` records, points or spans. It blocks for at most OTLP_TIMEOUT, and returns at once when the
+ * task is to stop. With OTLP_RETRY, `retry_us` is the longer of the backoff and the receiver's Retry-After. */
+struct otlp_outcome otlp_sender_post(struct otlp_sender *s, struct bytes body, uint64_t items);
+/* The last attempt of a task that is to stop. It blocks for at most OTLP_FLUSH. */
+struct otlp_outcome otlp_sender_flush(struct otlp_sender *s, struct bytes body, uint64_t items);
+
+#endif
