@@ -140,3 +140,99 @@ groups:
         annotations:
           summary: "{{ $value }} services have missed two backups in a row"
           description: "`kith backups` shows the age of the last one, and the reason."
+
+  # Every host reports the services, jobs, volumes and certificates of the whole cluster. An alert appears once.
+  - name: kith-workloads
+    rules:
+      - alert: KithServiceDown
+        expr: >-
+          max by (service, stack) (kith_service_instances_healthy) == 0
+          and max by (service, stack) (kith_service_instances_desired - kith_service_instances_completed) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} has no healthy instance"
+          description: "`kith why {{ $labels.service }}` shows the reason."
+
+      - alert: KithServiceDegraded
+        expr: >-
+          min by (service, stack) (kith_service_instances_desired - kith_service_instances_completed - kith_service_instances_healthy) > 0
+          and max by (service, stack) (kith_service_instances_healthy) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} lacks {{ $value }} healthy instances"
+          description: "`kith why {{ $labels.service }}` shows the reason."
+
+      - alert: KithServiceRestarting
+        expr: max by (service, stack) (increase(kith_instance_restarts_total[10m])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "an instance of {{ $labels.service }} keeps restarting"
+          description: "`kith logs {{ $labels.service }}` shows its output."
+
+      - alert: KithMemoryNearLimit
+        expr: max by (service, stack) (kith_instance_memory_bytes / kith_instance_memory_limit_bytes) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "an instance of {{ $labels.service }} uses {{ $value | humanizePercentage }} of its memory limit"
+          description: "The kernel kills it at the limit."
+
+      - alert: KithIngressErrors
+        expr: >-
+          sum by (service, stack) (rate(kith_ingress_errors_total[5m]))
+          / sum by (service, stack) (rate(kith_ingress_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests from outside to {{ $labels.service }} fail"
+          description: "`kith mesh` shows its endpoints."
+
+      - alert: KithMeshErrors
+        expr: >-
+          sum by (service, stack) (rate(kith_mesh_errors_total[5m]))
+          / sum by (service, stack) (rate(kith_mesh_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests from other services to {{ $labels.service }} fail"
+          description: "`kith mesh` shows its endpoints."
+
+      - alert: KithJobFailed
+        expr: max by (service, stack) (kith_job_last_run_failed) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "the last run of {{ $labels.service }} has failed"
+          description: "`kith jobs {{ $labels.service }}` lists its runs."
+
+      - alert: KithCertificateExpiring
+        expr: max by (service, stack, name) (kith_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "the certificate of {{ $labels.name }} for {{ $labels.service }} expires in less than two days"
+          description: "`kith certs` shows why it was not renewed."
+
+      - alert: KithCertificateFailing
+        expr: max by (service, stack, name) (kith_certificate_failing) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the certificate of {{ $labels.name }} for {{ $labels.service }} cannot be obtained"
+          description: "`kith certs` shows the reason."
+
+      - alert: KithDeadLetters
+        expr: max by (queue) (delta(kith_queue_dead_letters[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "the queue {{ $labels.queue }} has new dead letters"
+          description: "Its consumers have failed to process these messages."
+
+      - alert: KithExportFailing
+        expr: kith_telemetry_failing == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot export to {{ $labels.sink }}"
+          description: "`kith telemetry` shows the error."

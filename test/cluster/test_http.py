@@ -268,6 +268,8 @@ def what_deploy_shows_exists(cluster):
     """Each metric that the dashboard and the alert rules name is one of this peer's, and Prometheus understands each expression."""
     text = urllib.request.urlopen(url(cluster.peers[0], "/metrics"), timeout=20).read().decode()
     there = set(re.findall(r"^([a-z0-9_]+)[{ ]", text, re.M))
+    for name, kind in re.findall(r"^# TYPE (\S+) (\S+)", text, re.M):  # a family has no samples without its jobs, queues, ...
+        there |= {name + ending for ending in (("_bucket", "_sum", "_count") if kind == "histogram" else ("",))}
     rules = os.path.join(DEPLOY, "prometheus", "kith-alerts.yml")
     with open(os.path.join(DEPLOY, "grafana", "kith.json"), encoding="utf-8") as file:
         panels = json.load(file)["panels"]
