@@ -7,7 +7,9 @@
 
 static struct bytes next_part(struct bytes *rest, char separator)
 {
-    const uint8_t *end = rest->len ? memchr(rest->data, separator, rest->len) : NULL;
+    if (!rest->len)
+        return *rest;
+    const uint8_t *end = memchr(rest->data, separator, rest->len);
     size_t len = end ? (size_t)(end - rest->data) : rest->len;
     struct bytes part = bytes_of(rest->data, len);
 
