@@ -13,6 +13,7 @@ from api_client import kith_as  # noqa: E402
 from cluster import expect, finish, on, story, wait  # noqa: E402
 from networked import inside  # noqa: E402
 from pebble import PROVIDER_PORT, HttpsLab  # noqa: E402
+from scrape import samples, series  # noqa: E402
 
 CHALLENGE = "/.well-known/acme-challenge/" + "t" * 32
 
@@ -196,6 +197,11 @@ def an_alert_before_expiry(lab):
     set_secret(lab, "own-tls", dated(lab, -9, 1))
     found = wait("the alert", lambda: [a["subject"] for a in lab.peers[0].ask("alerts") if a["rule"] == "https-expiring"], 60)
     expect("its subjects", found, ["own"])
+    with inside("/run/netns/" + lab.hosts.name(lab.peers[0].number)):
+        now = samples(lab.peers[0])
+    expiry = now[series("kith_certificate_expiry_timestamp_seconds", service="own", name="own.example")]
+    failing = now[series("kith_certificate_failing", service="own", name="own.example")]
+    expect("the metrics", (0 < expiry - time.time() < 2 * 86400, failing), (True, 0))
 
 
 def disable_and_enable(lab):

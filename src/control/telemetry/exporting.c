@@ -183,7 +183,12 @@ static kith_time row_delay(const struct telemetry_status *old, const struct tele
     return delay_us;
 }
 
-/* A host that was forgotten cannot delete its own row. The age protects a host whose member row has not arrived yet. */
+static bool may_return(const struct member *m)
+{
+    return m && !m->forgotten && m->state != MEMBER_STATE_LEFT;
+}
+
+/* A host that is gone cannot delete its own row. The age protects a host whose member row has not arrived yet. */
 static void delete_orphan(struct context *c, struct turn *t, struct arena *mem)
 {
     struct bytes prefix = bytes_str(TELEMETRY_KEY "/");
@@ -192,7 +197,7 @@ static void delete_orphan(struct context *c, struct turn *t, struct arena *mem)
     for (const struct row *row = state_first(t->state, TABLE_ID_CLUSTER, prefix); row;
          row = state_next(t->state, row, prefix)) {
         if (ulid_parse(&node, bytes_of(row->key.data + prefix.len, row->key.len - prefix.len)) ||
-            members_get(c->catalog.members, &node) ||
+            may_return(members_get(c->catalog.members, &node)) ||
             t->wall_us - exporting_stored(t->state, &node, mem).at_ms * KITH_MS < ORPHAN_US)
             continue;
         (void)context_delete(c, t, TABLE_ID_CLUSTER, status_key(&node, mem), /* major= */ 0);

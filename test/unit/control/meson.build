@@ -84,6 +84,7 @@ unit_modules = [
     'requests/control_metrics',
     'requests/logs',
     'requests/mesh_report',
+    'requests/metrics_report',
     'requests/request',
     'requests/score',
     'scaling/resizing',
@@ -96,6 +97,7 @@ unit_modules = [
     'storage/image_catalog',
     'storage/snapshots',
     'storage/volumes',
+    'telemetry/exporting',
 ]
 unit_wraps = {'removal': ['table_next']}
 unit_deps = [kith_sim_dep]
