@@ -366,6 +366,84 @@ paths:
       security:
       - token: []
       - consul: []
+  /services/{service}/logs:
+    parameters:
+    - name: service
+      in: path
+      required: true
+      description: The name of the service, which may have been removed.
+      schema: {type: string}
+    get:
+      operationId: storedLogs
+      tags: [services]
+      summary: List the instances of a service whose output any host stores, including former ones.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/StoredLogs'}
+        default: {$ref: '#/components/responses/Error'}
+  /services/{service}/logs/{instance}:
+    parameters:
+    - name: service
+      in: path
+      required: true
+      description: The name of the service.
+      schema: {type: string}
+    - name: instance
+      in: path
+      required: true
+      description: The ID of the instance.
+      schema: {type: string}
+    get:
+      operationId: logLines
+      tags: [services]
+      summary: Search the output of an instance. Repeat the request while `more` is true; a page may be empty meanwhile.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/timeout'}
+      - name: node
+        in: query
+        description: The ID of the host that stores the output. A former instance needs it.
+        schema: {type: string}
+      - name: offset
+        in: query
+        description: Continue here. Pass the previous page's `next`, or with `last` its `offset`.
+        schema: {type: integer}
+      - name: last
+        in: query
+        description: Search backwards for at most so many lines.
+        schema: {type: integer}
+      - name: since
+        in: query
+        description: A time in RFC 3339, or an age such as 10m.
+        schema: {type: string}
+      - name: until
+        in: query
+        description: A time in RFC 3339, or an age such as 10m.
+        schema: {type: string}
+      - name: grep
+        in: query
+        description: A PCRE2 expression that a line must contain.
+        schema: {type: string}
+      - name: stream
+        in: query
+        description: Only lines of this stream.
+        schema: {type: string, enum: [stdout, stderr]}
+      - name: whole
+        in: query
+        description: Withhold an unfinished last line for a few seconds.
+        schema: {type: boolean}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/LogLines'}
+        default: {$ref: '#/components/responses/Error'}
   /services/{service}/file:
     parameters:
     - name: service
@@ -4710,6 +4788,64 @@ components:
         next: {type: integer, description: The offset at which to continue reading.}
         text: {type: string}
       required: [instance, offset, next, text]
+      additionalProperties: false
+    StoredLogs:
+      type: object
+      description: The stored outputs of a service, the most recent first.
+      properties:
+        logs:
+          type: array
+          items:
+            type: object
+            properties:
+              instance: {$ref: '#/components/schemas/Ulid'}
+              service: {type: string}
+              slot: {type: string}
+              node: {$ref: '#/components/schemas/Ulid'}
+              node_name: {type: string}
+              first: {type: string, format: date-time, description: The time of the oldest retained output.}
+              last: {type: string, format: date-time, description: The time of the newest.}
+              bytes: {type: integer}
+              running: {type: boolean}
+            required: [instance, service, slot, node, node_name, first, last, bytes, running]
+            additionalProperties: false
+        omitted: {type: integer, description: The number of older ones that did not fit.}
+        missing:
+          type: array
+          description: Up to 32 hosts that could not be searched.
+          items:
+            type: object
+            properties:
+              node_name: {type: string}
+              reason: {type: string}
+            required: [node_name, reason]
+            additionalProperties: false
+        missing_hosts: {type: integer, description: The number of all such hosts.}
+      required: [logs, omitted, missing, missing_hosts]
+      additionalProperties: false
+    LogLines:
+      type: object
+      description: One page of a search of an instance's output.
+      properties:
+        instance: {$ref: '#/components/schemas/Ulid'}
+        offset: {type: integer, description: Where the searched range begins.}
+        next: {type: integer, description: Where it ends.}
+        more: {type: boolean, description: The search has not reached its end.}
+        lines:
+          type: array
+          items:
+            type: object
+            properties:
+              time: {type: string, format: date-time}
+              stream: {type: string, enum: [stdout, stderr, kith, combined]}
+              text: {type: string, description: The line without its newline. For a gap it says what is missing.}
+              offset: {type: integer}
+              partial: {type: boolean, description: The line does not end here.}
+              gap: {type: string, enum: [expired, unwritten]}
+              bytes: {type: integer, description: The size of a gap.}
+            required: [time, stream, text, offset]
+            additionalProperties: false
+      required: [instance, offset, next, more, lines]
       additionalProperties: false
     GraphVersion:
       type: object

@@ -22,6 +22,7 @@ from bench_foresight import foresight  # noqa: E402
 from bench_graph import graph  # noqa: E402
 from bench_http import http  # noqa: E402
 from bench_keys import keys  # noqa: E402
+from bench_logs import PARTS as LOG_PARTS, logs  # noqa: E402
 from bench_lookup import INSTANCES, lookup  # noqa: E402
 from bench_membership import IDLE_S, PARTS, PAUSES_S, SIZES, membership  # noqa: E402
 from bench_mesh import mesh  # noqa: E402
@@ -72,7 +73,7 @@ BENCHES = {"data": data, "failover": of_kith(failover, 5), "membership": compare
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
            "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": messages,
-           "released": of_kith(released, 7), "rules": rules, "graph": graph, "stacks": stacks, "deploy": deploy}
+           "released": of_kith(released, 7), "rules": rules, "graph": graph, "stacks": stacks, "deploy": deploy, "logs": logs}
 
 
 def words(known):
@@ -113,7 +114,7 @@ def options_of(arguments):
     parser.add_argument("--instances", type=instances, default=list(INSTANCES))
     parser.add_argument("--alone", action="store_true")
     options = parser.parse_args(arguments)
-    known = {"messages": MESSAGE_PARTS, "deploy": DEPLOY_PARTS, "data": DATA_PARTS}.get(options.name, PARTS)
+    known = {"messages": MESSAGE_PARTS, "deploy": DEPLOY_PARTS, "data": DATA_PARTS, "logs": LOG_PARTS}.get(options.name, PARTS)
     try:
         options.rows = words(known)(options.rows) if options.rows else list(known)
     except argparse.ArgumentTypeError as e:

@@ -388,6 +388,7 @@ static enum authority_verb verb_of_rest(enum wire_kind kind)
 {
     switch (kind) {
     case WIRE_GET_LOGS:
+    case WIRE_LIST_LOGS:
     case WIRE_GET_BACKUPS: /* it has the output of commands */
     case WIRE_GET_SNAPSHOTS:
     case WIRE_GET_PLAN: /* it compares sealed values */

@@ -197,8 +197,8 @@ static const struct compose_key hook[] = {
 };
 
 static const struct compose_key logging[] = {
-    {KEY("driver", TEXT), .note = "`json-file`, `local`, `journald` and `none`: output goes to `kith logs`"},
-    {KEY("options", LABELS), NO_EFFECT("kithd rotates the logs of all services")},
+    {KEY("driver", TEXT), .note = "`json-file`, `local`, `journald` and `none`: output goes to `kith logs`. With `none` it is not shipped"},
+    {KEY("options", LABELS), .note = "`max-size` times `max-file` is the retention; other options have no effect"},
     {0},
 };
 

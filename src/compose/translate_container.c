@@ -2,7 +2,10 @@
 #include "compose/translation.h"
 
 #include "base/capabilities.h"
+#include "compose/scalars.h"
+#include "spec/service_file.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +15,8 @@ static const struct {
 } restricted[] = {
     {"cgroup", " private ", "a container has its own cgroup namespace"},
     {"ipc", " host private shareable ", "containers cannot share an IPC namespace"},
-    {"logging.driver", " json-file local journald none ", "Kith keeps the output for `kith logs`"},
+    {"logging.driver", " json-file local journald none ",
+     "Kith keeps the output for `kith logs`, and `kith telemetry` ships that of all services"},
     {"pid", " host ", "containers cannot share a PID namespace"},
     {"runtime", " runc ", "Kith runs containers with runc"},
     {"userns_mode", " host ", "Kith does not use user namespaces"},
@@ -86,6 +90,62 @@ static void translate_sysctls(struct translation *t, struct container_spec *cont
             (struct pair){bytes_str(item->key), bytes_str(item->text)};
 }
 
+/* As Docker's log drivers read it: 10m is 10,000,000, and so is 10MiB. 0: it is no size. */
+static double log_file_bytes(const char *text)
+{
+    static const char prefixes[] = "kmgtp";
+    char *unit;
+    double bytes = *text >= '0' && *text <= '9' ? strtod(text, &unit) : 0;
+
+    if (!(bytes > 0))
+        return 0;
+    unit += *unit == ' ';
+    const char *prefix = *unit ? strchr(prefixes, tolower((unsigned char)*unit)) : NULL;
+
+    for (const char *p = prefixes; prefix && p <= prefix; p++)
+        bytes *= 1000;
+    unit += prefix != NULL;
+    unit += *unit == 'i' || *unit == 'I';
+    unit += *unit == 'b' || *unit == 'B';
+    return *unit ? 0 : bytes;
+}
+
+static void translate_logging(struct translation *t)
+{
+    const struct tree *logging = tree_get(t->service, "logging"), *item;
+    bool is_local = tree_is(logging, "driver", "local");
+    double file_bytes = 0, files = 0;
+
+    if (translation_is_ignored(t, "logging") || translation_is_ignored(t, "logging.options"))
+        return;
+    t->spec->logs.local = tree_is(logging, "driver", "none");
+    TREE_EACH (item, tree_get(logging, "options")) {
+        int64_t count = 0;
+
+        if (strcmp(item->key, "max-size") == 0) {
+            if (!((file_bytes = log_file_bytes(item->text)) > 0))
+                compose_error(t->c, item->at, "max-size must be a size such as 10m");
+        } else if (strcmp(item->key, "max-file") == 0) {
+            if (!scalars_int(item->text, &count) || count < 1)
+                compose_error(t->c, item->at, "max-file must be a number of at least 1");
+            files = (double)count;
+        } else {
+            translation_note(t, "logging.options.%s has no effect", item->key);
+        }
+    }
+    if (!(file_bytes > 0) && !(is_local && files > 0))
+        return;
+    /* The defaults of the drivers json-file and local. */
+    double bytes = (file_bytes > 0 ? file_bytes : 20 << 20) * (files > 0  ? files
+                                                               : is_local ? 5
+                                                                          : 1);
+
+    t->spec->logs.size_bytes =
+        bytes < (double)SERVICE_FILE_MIN_LOG_BYTES   ? SERVICE_FILE_MIN_LOG_BYTES
+        : bytes > (double)SERVICE_FILE_MAX_LOG_BYTES ? SERVICE_FILE_MAX_LOG_BYTES
+                                                     : (uint64_t)bytes;
+}
+
 void translate_container(struct translation *t)
 {
     struct container_spec *container = &t->spec->container;
@@ -108,5 +168,6 @@ void translate_container(struct translation *t)
     translate_security(t, container);
     translate_ulimits(t, container);
     translate_sysctls(t, container);
+    translate_logging(t);
     translate_devices(t);
 }

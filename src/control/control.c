@@ -61,6 +61,7 @@ void control_free(struct control *c)
     forwardings_deinit(&c->store.handovers);
     check_asks_deinit(&c->check_asks);
     why_output_deinit(&c->why_waits);
+    log_lists_deinit(&c->log_lists);
     control_keys_deinit(&c->store.keys);
     keyfeed_deinit(&c->store.keyfeed);
     proposer_deinit(&c->store.keeper);

@@ -29,6 +29,7 @@
 #include "control/requests/check_now.h"
 #include "control/requests/control_metrics.h"
 #include "control/requests/exec.h"
+#include "control/requests/log_list.h"
 #include "control/requests/logs.h"
 #include "control/requests/mesh_report.h"
 #include "control/requests/why_output.h"
@@ -61,6 +62,7 @@ struct control {
     struct exporting exporting;
     struct check_asks check_asks; /* who waits for checks that were asked for */
     struct why_waits why_waits;
+    struct log_lists log_lists;
     struct backups backups;
     struct alerts alerts;
     struct bridges bridges;

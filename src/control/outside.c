@@ -11,7 +11,8 @@ void control_exec_said(struct control *c, struct turn *t, const struct event_exe
 
 void control_log_read(struct control *c, struct turn *t, const struct event_log_read *e)
 {
-    logs_read(&c->reads, &c->context, t, e);
+    if (!log_list_read(&c->log_lists, &c->context, e))
+        logs_read(&c->reads, &c->context, t, e);
 }
 
 void control_acted(struct control *c, struct turn *t, const struct event *e)

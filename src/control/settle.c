@@ -76,6 +76,7 @@ static bool decide(struct control *c, struct turn *t)
         due(x, https_settle(&c->https, &c->store, x, t));
         due(x, reads_settle(&c->reads, t));
         due(x, why_output_settle(&c->why_waits, t));
+        due(x, log_list_settle(&c->log_lists, &c->reads, x, t));
         due(x, sealing_settle(&c->sealing, x, t));
         due(x, check_now_settle(&c->locals, &c->check_asks, x, t));
         due(x, registrations_settle(&c->endpoints, x, t));

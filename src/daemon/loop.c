@@ -4,6 +4,7 @@
 #include "daemon/alerts/alert_sender.h"
 #include "daemon/archivist.h"
 #include "daemon/counts.h"
+#include "daemon/logs/log_actor.h"
 #include "daemon/metrics/gossip_metrics.h"
 #include "daemon/net/unsent.h"
 #include "daemon/pid1.h"
@@ -30,9 +31,9 @@ struct loop {
     struct host_sampler sampler;
     kith_time sampled_us;
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
-        mesh_item, network_item, acme_item, archivist_item;
+        mesh_item, network_item, acme_item, archivist_item, logs_item;
     struct gossip_metrics gossip;
-    zactor_t *streams, *alerts, *mesh, *network, *acme,
+    zactor_t *streams, *alerts, *mesh, *network, *acme, *logs,
         *archivist; /* NULL: there was nothing for it yet */
     struct telemetry *telemetry;
     struct ulid self, boot;
@@ -106,6 +107,13 @@ static void give_archivist(struct loop *l, const struct effect *e)
     give(l->archivist, &l->archivist_item, e);
 }
 
+static void give_logs(struct loop *l, const struct effect *e)
+{
+    if (l->logs == NULL)
+        l->logs = wait_for(l, &l->logs_item, log_actor_new(l->parts->data));
+    give(l->logs, &l->logs_item, e);
+}
+
 static void give_network(struct loop *l, const struct effect *e)
 {
     if (l->network == NULL)
@@ -129,6 +137,8 @@ static void give_on_demand(struct loop *l, const struct effect *e)
         give(l->acme, &l->acme_item, e);
     } else if (e->kind == EFFECT_AUDIT) {
         give_archivist(l, e);
+    } else if (e->kind == EFFECT_READ_LOG) {
+        give_logs(l, e);
     } else if (e->kind == EFFECT_NETWORK) {
         give_network(l, e);
     } else {
@@ -254,7 +264,7 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_LEASE:
     case EFFECT_CLEAN:
     case EFFECT_DISCARD:
-    case EFFECT_READ_LOG:
+    case EFFECT_LOG_SOURCE:
     case EFFECT_READ_ZONE:
     case EFFECT_EXEC:
         give(l->parts->procs, &l->procs, e);
@@ -265,6 +275,7 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
         break;
     case EFFECT_ACME:
     case EFFECT_AUDIT:
+    case EFFECT_READ_LOG:
     case EFFECT_NETWORK:
     case EFFECT_NOTIFY:
     case EFFECT_REMEDIATE:
@@ -529,6 +540,7 @@ static void turn(struct loop *l)
     take_reports(l, l->mesh, &l->mesh_item);
     take_reports(l, l->network, &l->network_item);
     take_reports(l, l->acme, &l->acme_item);
+    take_reports(l, l->logs, &l->logs_item);
     take_reports(l, l->archivist, &l->archivist_item);
     if (pollset_ready(&l->signal) != 0)
         take_signals(l);
@@ -567,6 +579,7 @@ static void wait_for_none(struct loop *l)
     pollset_remove(&l->network_item);
     pollset_remove(&l->acme_item);
     pollset_remove(&l->archivist_item);
+    pollset_remove(&l->logs_item);
 }
 
 int loop_run(const struct loop_parts *parts, const struct event_start *start)
@@ -596,6 +609,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     mail_stop(&l.alerts);
     mail_stop(&l.acme);
     mail_stop(&l.archivist);
+    mail_stop(&l.logs);
     if (!l.stays && l.exit_code != LOOP_AGAIN) {
         mesh_actor_leave(l.mesh);
         network_actor_leave(l.network);

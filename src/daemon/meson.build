@@ -24,6 +24,10 @@ kith_daemon_sources = files(
     'acme/pem.c',
     'alerts/alert_sender.c',
     'alerts/remediator.c',
+    'logs/log_actor.c',
+    'logs/log_inventory.c',
+    'logs/log_retention.c',
+    'logs/log_search.c',
     'mesh/ingress_certs.c',
     'mesh/ingress_ports.c',
     'mesh/mesh_actor.c',
@@ -68,7 +72,6 @@ kith_daemon_sources = files(
     'probe/checks.c',
     'probe/open_requests.c',
     'supervise/execs.c',
-    'supervise/log_times.c',
     'supervise/discards.c',
     'supervise/procs.c',
     'supervise/procs_find.c',
@@ -107,7 +110,7 @@ kith_daemon_sources = files(
 kith_daemon_deps = [
     kith_audit_dep, kith_base_dep, kith_calendar_dep, kith_control_dep, kith_mesh_dep, kith_metrics_forecast_dep,
     kith_metrics_store_dep, kith_os_dep, kith_peer_dep, kith_pki_dep, kith_runtime_dep, kith_store_dep,
-    kith_view_dep, kith_wire_dep, czmq, gnutls, sodium, threads, zmq,
+    kith_query_dep, kith_view_dep, kith_wire_dep, czmq, gnutls, sodium, threads, zmq,
 ]
 kith_daemon = static_library(
     'kith_daemon',

@@ -51,6 +51,7 @@ static const struct line consul[] = {
 static const struct line native[] = {
     ARG("/api/v1/services/:/endpoints", SEE, SERVICE),
     ARG("/api/v1/services/:/file", READ, SERVICE),
+    ARG("/api/v1/services/:/logs", READ, SERVICE),
     ARG("/api/v1/services/:", SEE, SERVICE),
     ARG("/api/v1/jobs/:", SEE, SERVICE),
     ARG("/api/v1/flags/:/value", READ, FLAG),

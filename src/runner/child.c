@@ -217,7 +217,7 @@ struct plan {
     const struct confined *confined;
     bool is_own; /* the program is one of Kith's */
     pid_t parent;
-    int output;       /* a pipe to write to */
+    int out, err;     /* pipes to write to */
     char failed[256]; /* by the child, in the memory that it shares: what did not work */
 };
 
@@ -261,7 +261,7 @@ static int become_program(void *arg)
     struct plan *p = arg;
     setpgid(0, 0);
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    if (dup2(null, 0) < 0 || dup2(p->output, 1) < 0 || dup2(p->output, 2) < 0)
+    if (dup2(null, 0) < 0 || dup2(p->out, 1) < 0 || dup2(p->err, 2) < 0)
         fail_child(p, "cannot redirect the standard streams");
     if (confine_enter(p->confined) != 0)
         fail_child(p, "cannot enter its cgroup");
@@ -305,27 +305,52 @@ static char **make_env(const struct run_intent *in, struct arena *mem)
     return env;
 }
 
-static int spawn(struct plan *p, pid_t *ret_pid, int *ret_output, char *why, size_t why_size)
+bool child_open_pipes(struct output_pipes *ret, int *ret_out, int *ret_err)
 {
-    int output[2], status = 0;
-    if (pipe2(output, O_CLOEXEC) < 0) {
+    int out[2], err[2];
+    if (pipe2(out, O_CLOEXEC) < 0)
+        return false;
+    if (pipe2(err, O_CLOEXEC) < 0) {
+        int error = errno;
+        close(out[0]);
+        close(out[1]);
+        errno = error;
+        return false;
+    }
+    fcntl(out[0], F_SETFL, O_NONBLOCK);
+    fcntl(err[0], F_SETFL, O_NONBLOCK);
+    /* A program that has dropped root reopens /dev/stdout. No path outside /proc leads to the pipes. */
+    fchmod(out[1], 0666);
+    fchmod(err[1], 0666);
+    *ret = (struct output_pipes){out[0], err[0]};
+    *ret_out = out[1];
+    *ret_err = err[1];
+    return true;
+}
+
+static int spawn(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_output, char *why,
+                 size_t why_size)
+{
+    struct output_pipes pipes;
+    int status = 0;
+    if (!child_open_pipes(&pipes, &p->out, &p->err)) {
         snprintf(why, why_size, "cannot create a pipe: %s", strerror(errno));
         return CHILD_HOST;
     }
-    fcntl(output[0], F_SETFL, O_NONBLOCK);
-    p->output = output[1];
     p->parent = getpid();
     char **own = environ; /* the child's is the same variable */
     pid_t pid = child_clone(become_program, p);
     environ = own;
     int error = errno;
-    close(output[1]);
+    close(p->out);
+    close(p->err);
     if (pid > 0 && p->failed[0] == '\0') {
         *ret_pid = pid;
-        *ret_output = output[0];
+        *ret_output = pipes;
         return 0;
     }
-    close(output[0]);
+    close(pipes.out);
+    close(pipes.err);
     if (pid < 0) {
         snprintf(why, why_size, "cannot fork: %s", strerror(error));
         return CHILD_HOST;
@@ -336,7 +361,7 @@ static int spawn(struct plan *p, pid_t *ret_pid, int *ret_output, char *why, siz
 }
 
 int child_start(const struct run_intent *intent, const struct confined *confined, pid_t *ret_pid,
-                int *ret_output, char *why, size_t why_size)
+                struct output_pipes *ret_output, char *why, size_t why_size)
 {
     struct arena mem = {0};
     struct plan plan = {.argv = make_argv(intent, &mem),

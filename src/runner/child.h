@@ -7,20 +7,24 @@
  * raised limit of open files, priority, scheduling class, or protection from the OOM killer. It does inherit what
  * applies to the whole host or container: CPU affinity (taskset), other limits, and a raised OOM score.
  */
+#include "runner/output.h"
 #include "runtime/confine.h"
 #include "wire/gen/run.h"
 #include <sys/types.h>
 
 /*
- * Starts the process of an intent, in the groups that confine it. *ret_output is a non-blocking pipe with its stdout
- * and stderr. 0: the program runs. CHILD_WRONG: what is to run cannot, such as a program that is not there. CHILD_HOST:
+ * Starts the process of an intent, in the groups that confine it. *ret_output has its standard output
+ * and error. 0: the program runs. CHILD_WRONG: what is to run cannot, such as a program that is not there. CHILD_HOST:
  * this host has not what any process needs, such as room on its disk. Then *why says what is wrong; a child that was
  * made is reaped, and *ret_pid is 0.
  */
 enum { CHILD_WRONG = 1, CHILD_HOST };
 
 int child_start(const struct run_intent *intent, const struct confined *confined, pid_t *ret_pid,
-                int *ret_output, char *why, size_t why_size);
+                struct output_pipes *ret_output, char *why, size_t why_size);
+
+/* Pipes for a child's standard output and error: *ret has the ends to read. False with errno. */
+bool child_open_pipes(struct output_pipes *ret, int *ret_out, int *ret_err);
 
 #define CHILD_GROUPS_MAX 256
 

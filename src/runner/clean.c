@@ -21,7 +21,7 @@ static uint32_t trim_logs(const char *data)
         return 0;
     for (struct dirent *e; (e = readdir(d)) != NULL;)
         if (e->d_name[0] != '.' && rundir_path(dir, runs, e->d_name, NULL))
-            removed += outlog_trim(dir);
+            removed += outlog_trim(dir, /* max_bytes= */ 0, /* oldest_ms= */ 0);
     closedir(d);
     return removed;
 }

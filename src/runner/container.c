@@ -281,10 +281,11 @@ static int write_config(const struct start *s)
 static int open_terminal(struct start *s)
 {
     struct termios mode;
-    s->box->output = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
-    if (s->box->output < 0 || unlockpt(s->box->output) != 0)
+    int terminal = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
+    s->box->output.out = terminal;
+    if (terminal < 0 || unlockpt(terminal) != 0)
         return 1;
-    s->output = ioctl(s->box->output, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
+    s->output = ioctl(terminal, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (s->output < 0 || tcgetattr(s->output, &mode) != 0)
         return 1;
     mode.c_oflag &= ~(tcflag_t)ONLCR; /* the log has plain line ends */
@@ -294,25 +295,21 @@ static int open_terminal(struct start *s)
 
 static int open_pipes(struct start *s)
 {
-    int output[2], input[2];
-    if (pipe2(output, O_CLOEXEC) != 0)
+    int input[2];
+    if (!child_open_pipes(&s->box->output, &s->output, &s->errors))
         return 1;
-    s->box->output = output[0];
-    s->output = output[1];
     if (!s->intent->container.stdin_open) {
         s->input = open("/dev/null", O_RDONLY | O_CLOEXEC);
     } else if (pipe2(input, O_CLOEXEC) == 0) {
         s->input = input[0];
         s->box->input = input[1];
     }
-    /* A program that has dropped root reopens /dev/stdout. No path outside /proc leads to the pipe. */
-    return s->input < 0 || fchmod(s->output, 0666) != 0;
+    return s->input < 0;
 }
 
 static int open_streams(struct start *s)
 {
-    if ((s->intent->container.tty ? open_terminal(s) : open_pipes(s)) != 0 ||
-        fcntl(s->box->output, F_SETFL, O_NONBLOCK) != 0)
+    if ((s->intent->container.tty ? open_terminal(s) : open_pipes(s)) != 0)
         return fail(s, CHILD_HOST, "cannot open its standard streams");
     return 0;
 }
@@ -453,7 +450,7 @@ int container_create(struct container_run *b, const char *dir, const struct run_
     *name = '\0';
     s.id = name + 1;
     *strrchr(s.data, '/') = '\0';
-    b->control = b->input = b->output = b->attached = -1;
+    b->control = b->input = b->output.out = b->output.err = b->attached = -1;
     b->direct = container_is_direct(&intent->container);
     s.order = (struct fetch_order){.store = arena_printf(&b->mem, "%s/images", s.data),
                                    .reference = image_reference_of(&intent->container, &b->mem),
@@ -478,8 +475,8 @@ int container_create(struct container_run *b, const char *dir, const struct run_
 }
 
 /* Should the program not be there, kith-init has ended, too. */
-int container_start(struct container_run *b, pid_t *ret_pid, int *ret_output, char *why,
-                    size_t why_size)
+int container_start(struct container_run *b, pid_t *ret_pid, struct output_pipes *ret_output,
+                    char *why, size_t why_size)
 {
     char answer[512];
     ssize_t got = send(b->control, (char[]){INIT_CALL_GO}, 1, MSG_NOSIGNAL);
@@ -492,7 +489,7 @@ int container_start(struct container_run *b, pid_t *ret_pid, int *ret_output, ch
     if (up) {
         *ret_pid = b->pid;
         *ret_output = b->output;
-        b->output = -1;
+        b->output = (struct output_pipes){-1, -1};
         return 0;
     }
     answer[got > 0 ? got : 0] = '\0';
@@ -515,7 +512,8 @@ void container_end(struct container_run *b, int64_t *status)
         clean_others(b);
         close_open(b->control);
         close_open(b->input);
-        close_open(b->output);
+        close_open(b->output.out);
+        close_open(b->output.err);
         if (b->attached >= 0)
             attach_end(b->attached);
         close(b->image.lock_fd);

@@ -13,6 +13,7 @@
 #include "base/arena.h"
 #include "runner/fetch.h"
 #include "runner/files.h"
+#include "runner/output.h"
 #include "runtime/images.h"
 #include "wire/gen/run.h"
 
@@ -24,8 +25,8 @@ struct container_run {
     pid_t pid;          /* of kith-init */
     bool direct;        /* the program replaces kith-init */
     int input;          /* holds its standard input open; -1: it is not */
-    int output;         /* what is printed in it */
-    int attached;       /* to the session that has its standard streams; -1: there is none */
+    struct output_pipes output;
+    int attached; /* to the session that has its standard streams; -1: there is none */
     struct image image;
     struct files *files;               /* given: what it finds in its own */
     const struct run_secrets *secrets; /* given */
@@ -40,8 +41,8 @@ struct container_run {
 int container_create(struct container_run *b, const char *dir, const struct run_intent *intent,
                      int signals, fetch_tell *tell, char *why, size_t why_size);
 /* As child_start(), of the service's program in it. */
-int container_start(struct container_run *b, pid_t *ret_pid, int *ret_output, char *why,
-                    size_t why_size);
+int container_start(struct container_run *b, pid_t *ret_pid, struct output_pipes *ret_output,
+                    char *why, size_t why_size);
 
 /* After its last process: how the service's program ended, if kith-init has said so, and nothing is left of it. */
 void container_end(struct container_run *b, int64_t *status);

@@ -45,13 +45,12 @@ bool hook_holds(struct stop_hook *h, const struct run_intent *intent, const char
     h->begun = true;
     h->signal = signal;
     h->until_us = clock_now_us() + intent->before_stop.timeout_ms * KITH_MS;
-    int rc = child_start(&program, box != NULL ? &of_box : confined, &h->pid, &h->output_fd, why,
-                         why_size);
+    int rc =
+        child_start(&program, box != NULL ? &of_box : confined, &h->pid, &h->pipes, why, why_size);
     arena_deinit(&mem);
     if (rc == 0)
         return true;
     h->pid = 0;
-    h->output_fd = -1;
     return false;
 }
 

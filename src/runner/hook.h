@@ -9,9 +9,9 @@
 
 struct stop_hook { /* a zeroed one is valid */
     bool begun;
-    pid_t pid;     /* 0: it does not run */
-    int output_fd; /* while `begun`; -1: nothing more comes */
-    int signal;    /* that waits */
+    pid_t pid;                 /* 0: it does not run */
+    struct output_pipes pipes; /* for the caller to take, once it has begun */
+    int signal;                /* that waits */
     kith_time until_us;
 };
 

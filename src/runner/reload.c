@@ -1,4 +1,5 @@
 #include "runner/reload.h"
+#include "runner/child.h"
 
 #include "base/buf.h"
 #include "os/clock.h"
@@ -52,7 +53,7 @@ static const struct hook_spec *take(struct reload *r, const struct files *f)
     return next;
 }
 
-static _Noreturn void become(char *const argv[], char *const env[], int output, pid_t parent)
+static _Noreturn void become(char *const argv[], char *const env[], int out, int err, pid_t parent)
 {
     sigset_t none;
     sigemptyset(&none);
@@ -60,8 +61,8 @@ static _Noreturn void become(char *const argv[], char *const env[], int output, 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     dup2(null, 0);
-    dup2(output, 1);
-    dup2(output, 2);
+    dup2(out, 1);
+    dup2(err, 2);
     if (getppid() == parent)
         execve("/proc/self/exe", argv, env);
     _exit(127);
@@ -82,20 +83,17 @@ static void start(struct reload *r, const struct files *f, const struct run_inte
                              .timeout_ms = command->timeout_ms,
                              .open_files = intent->open_files};
     char **argv, **env;
-    int output[2];
-    if (!exec_plan(&plan, &argv, &env, mem) || pipe2(output, O_CLOEXEC) != 0)
+    int out, err;
+    if (!exec_plan(&plan, &argv, &env, mem) || !child_open_pipes(&r->pipes, &out, &err))
         return;
-    fcntl(output[0], F_SETFL, O_NONBLOCK);
     pid_t parent = getpid(), pid = fork();
     if (pid == 0)
-        become(argv, env, output[1], parent);
-    close(output[1]);
-    if (pid < 0) {
-        close(output[0]);
+        become(argv, env, out, err, parent);
+    close(out);
+    close(err);
+    if (pid < 0)
         return;
-    }
     r->pid = pid;
-    r->output_fd = output[0];
     r->until_us = clock_now_us() + command->timeout_ms * KITH_MS;
     snprintf(r->name, sizeof r->name, BYTES_FMT, BYTES_ARG(command->argv[0]));
 }
@@ -103,8 +101,7 @@ static void start(struct reload *r, const struct files *f, const struct run_inte
 void reload_go(struct reload *r, const struct files *f, const struct run_intent *intent)
 {
     struct arena mem = {0};
-    const struct hook_spec *command =
-        r->pid == 0 && r->output_fd < 0 && r->due != 0 ? take(r, f) : NULL;
+    const struct hook_spec *command = r->pid == 0 && r->due != 0 ? take(r, f) : NULL;
     if (command != NULL)
         start(r, f, intent, command, &mem);
     arena_deinit(&mem);

@@ -6,13 +6,14 @@
  */
 #include "base/time.h"
 #include "runner/files.h"
+#include "runner/output.h"
 
 #define RELOAD_SAID_MAX 256
 
-struct reload {    /* zeroed but for output_fd, which is -1 */
-    uint32_t due;  /* a bit for each file whose command is still to run */
-    pid_t pid;     /* 0: none runs */
-    int output_fd; /* what it prints; -1: nothing more comes */
+struct reload {                /* zeroed but for `pipes`, which are -1 */
+    uint32_t due;              /* a bit for each file whose command is still to run */
+    pid_t pid;                 /* 0: none runs */
+    struct output_pipes pipes; /* for the caller to take after reload_go() */
     kith_time until_us;
     char name[64]; /* of its program */
 };

@@ -12,6 +12,8 @@ kith_runtime_sources = files(
     'netlink.c',
     'numa.c',
     'outlog.c',
+    'outlog_files.c',
+    'outlog_reader.c',
     'portmap.c',
     'procenv.c',
     'resolv_conf.c',

@@ -1,332 +1,291 @@
 #include "runtime/outlog.h"
+
 #include "base/mem.h"
-#include <dirent.h>
+
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#define NAME_FORMAT "out-%020llu"
-#define NAME_LEN    24
-/* Without the beginning of a line, times are kept when a second and so many bytes, or ten seconds, have passed 
- * since the last one. */
-#define TIME_APART_MS 1000
-#define TIME_LONG_MS  10000
-#define TIME_BYTES    16
-
-struct segment {
-    uint64_t offset, len;
-};
-
-struct segments { /* by offset */
-    struct segment *items;
-    size_t count;
-};
+#define PARTS 8 /* of the retention */
+#define CLOCK_STEP_MS                                                                              \
+    1000 /* a clock that is set back further begins a segment; less is smoothed over */
 
 struct outlog {
-    int dir_fd, fd;
-    uint64_t file_bytes;
-    uint32_t files;
-    uint64_t used_bytes, end; /* of the current file; of everything */
-    /* Of the current file, made with the first one: a start does not wait for that. -1: none; `timeless`: none are
-     * kept. */
-    int times_fd;
-    bool timeless;
-    uint64_t begin; /* of the current file */
-    uint64_t times_bytes;
+    int dir_fd;
+    int data_fd;  /* -1: the current segment could not be created */
+    int marks_fd; /* -1 until the first mark, so that a start does not wait for that file */
+    uint64_t size_bytes;
+    int64_t age_ms;
+    uint64_t begin, end; /* of the current segment */
+    uint64_t marks;
+    int64_t first_ms;   /* of the current segment's output, if it has any */
+    int64_t expires_ms; /* of the oldest closed segment */
+    struct outlog_mark last;
+    bool full; /* the next line does not fit */
     bool mid_line;
-    struct outlog_moment last;
+    bool starts;     /* nothing was written since the process started */
+    bool after_loss; /* the current segment was created to record a gap */
 };
 
-static void segment_name(char name[NAME_LEN + 1], uint64_t offset)
+static uint64_t segment_bytes(const struct outlog *o)
 {
-    snprintf(name, NAME_LEN + 1, NAME_FORMAT, (unsigned long long)offset);
+    return o->size_bytes / PARTS;
 }
 
-static void times_name(char name[NAME_LEN + 1], uint64_t offset)
+static uint64_t used_bytes(const struct outlog *o)
 {
-    snprintf(name, NAME_LEN + 1, "at-%020llu", (unsigned long long)offset);
+    return o->end - o->begin + o->marks * OUTLOG_MARK_BYTES;
 }
 
-static int compare_segment(const void *a, const void *b)
+static int open_for_append(const struct outlog *o, struct outlog_name name)
 {
-    const struct segment *x = a, *y = b;
-    return x->offset < y->offset ? -1 : x->offset > y->offset;
+    return openat(o->dir_fd, name.s, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
 }
 
-static struct segments list(int dir_fd)
+static void close_segment(struct outlog *o)
 {
-    struct segments s = {0};
-    size_t cap = 0;
-    int fd = openat(dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
-    if (dir == NULL)
-        return s;
-    for (struct dirent *e; (e = readdir(dir)) != NULL;) {
-        struct stat st;
-        char *end;
-        if (strlen(e->d_name) != NAME_LEN || strncmp(e->d_name, "out-", 4) != 0)
-            continue;
-        uint64_t offset = strtoull(e->d_name + 4, &end, 10);
-        if (*end != '\0' || fstatat(dir_fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-            continue;
-        if (s.count == cap)
-            s.items = mem_grow(s.items, cap = 2 * cap + 8, sizeof *s.items);
-        s.items[s.count++] = (struct segment){offset, (uint64_t)st.st_size};
-    }
-    closedir(dir);
-    if (s.count > 0)
-        qsort(s.items, s.count, sizeof *s.items, compare_segment);
-    return s;
+    if (o->data_fd >= 0)
+        close(o->data_fd);
+    if (o->marks_fd >= 0)
+        close(o->marks_fd);
+    o->data_fd = o->marks_fd = -1;
 }
 
-static void open_times(struct outlog *o)
+static void begin_segment(struct outlog *o)
 {
-    char name[NAME_LEN + 1];
-    times_name(name, o->begin);
-    o->times_fd =
-        openat(o->dir_fd, name, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
-}
-
-static bool open_segment(struct outlog *o)
-{
-    char name[NAME_LEN + 1];
-    segment_name(name, o->end);
-    int fd = openat(o->dir_fd, name, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0)
-        return false;
-    if (o->fd >= 0)
-        close(o->fd);
-    if (o->times_fd >= 0)
-        close(o->times_fd);
-    o->times_fd = -1;
-    o->timeless = false;
+    close_segment(o);
     o->begin = o->end;
-    o->times_bytes = 0;
-    o->last = (struct outlog_moment){0};
-    o->fd = fd;
-    o->used_bytes = 0;
+    o->marks = 0;
+    o->last = (struct outlog_mark){0};
+    o->full = o->after_loss = false;
+    unlinkat(o->dir_fd, outlog_marks_name(o->begin).s, 0); /* of an empty segment at this offset */
+    o->data_fd = open_for_append(o, outlog_data_name(o->begin));
+}
+
+static bool write_mark(struct outlog *o, const struct outlog_mark *m)
+{
+    uint64_t raw[2];
+
+    outlog_mark_encode(raw, m);
+    if (o->marks_fd < 0)
+        o->marks_fd = open_for_append(o, outlog_marks_name(o->begin));
+    if (o->marks_fd < 0)
+        return false;
+    if (write(o->marks_fd, raw, sizeof(raw)) != sizeof(raw)) {
+        /* A part of a mark would misalign the following ones. */
+        o->full = ftruncate(o->marks_fd, (off_t)(o->marks * sizeof(raw))) != 0;
+        return false;
+    }
+    o->marks++;
+    o->last = *m;
     return true;
 }
 
-static uint32_t drop_oldest(int dir_fd, uint32_t files)
+/* ---- retention ---- */
+
+/* Leaves room for the rest of the current segment. */
+static void trim(struct outlog *o, int64_t wall_ms)
 {
-    struct segments s = list(dir_fd);
-    uint32_t dropped = 0;
-    for (size_t i = 0; i + files < s.count; i++) {
-        char name[NAME_LEN + 1];
-        segment_name(name, s.items[i].offset);
-        dropped += unlinkat(dir_fd, name, 0) == 0;
-        times_name(name, s.items[i].offset);
-        unlinkat(dir_fd, name, 0);
-    }
+    struct outlog_segments s = outlog_segments_list(o->dir_fd);
+    uint64_t room = used_bytes(o) < segment_bytes(o) ? segment_bytes(o) - used_bytes(o) : 0;
+    uint32_t removed = outlog_segments_trim(o->dir_fd, &s, o->size_bytes - room,
+                                            o->age_ms ? wall_ms - o->age_ms : INT64_MIN);
+
+    o->expires_ms = INT64_MAX;
+    if (o->age_ms && removed + 1 < s.count)
+        o->expires_ms = s.items[removed].last_ms + o->age_ms + 1;
     mem_free(s.items);
-    return dropped;
 }
 
-uint32_t outlog_trim(const char *dir)
+static void rotate(struct outlog *o, int64_t wall_ms)
+{
+    enum log_stream stream = o->last.stream;
+
+    begin_segment(o);
+    /* It proves to a reader that the expired output was older, even while this segment is empty. */
+    if (o->data_fd >= 0)
+        (void)write_mark(o, &(struct outlog_mark){o->end, wall_ms, stream, /* starts= */ false});
+    trim(o, wall_ms);
+}
+
+static int64_t rotation_ms(const struct outlog *o)
+{
+    return o->age_ms && o->end > o->begin ? o->first_ms + o->age_ms / PARTS : INT64_MAX;
+}
+
+int64_t outlog_due_ms(const struct outlog *o)
+{
+    return rotation_ms(o) < o->expires_ms ? rotation_ms(o) : o->expires_ms;
+}
+
+void outlog_expire(struct outlog *o, int64_t wall_ms)
+{
+    if (wall_ms >= rotation_ms(o) || used_bytes(o) > o->size_bytes)
+        rotate(o, wall_ms);
+    else
+        trim(o, wall_ms);
+}
+
+void outlog_retain(struct outlog *o, const struct logs_spec *retention, int64_t wall_ms)
+{
+    o->size_bytes = retention->size_bytes ? retention->size_bytes : OUTLOG_SIZE_DEFAULT;
+    o->age_ms = retention->age_us / 1000;
+    outlog_expire(o, wall_ms);
+}
+
+uint32_t outlog_trim(const char *dir, uint64_t max_bytes, int64_t oldest_ms)
 {
     int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
     if (dir_fd < 0)
         return 0;
-    uint32_t dropped = drop_oldest(dir_fd, 1);
+    struct outlog_segments s = outlog_segments_list(dir_fd);
+    uint32_t removed = outlog_segments_trim(dir_fd, &s, max_bytes, oldest_ms);
+
+    mem_free(s.items);
     close(dir_fd);
-    return dropped;
+    return removed;
 }
 
-struct outlog *outlog_open(const char *dir, uint64_t file_bytes, uint32_t files)
+/* ---- opening ---- */
+
+/* After a power loss, marks may describe bytes that never reached the disk. */
+static void continue_segment(struct outlog *o, const struct outlog_segment *s)
+{
+    o->begin = s->offset;
+    o->marks = outlog_marks_until(o->dir_fd, s, o->end);
+    o->first_ms = s->first_ms;
+    o->last.wall_ms = s->last_ms;
+    o->data_fd = open_for_append(o, outlog_data_name(o->begin));
+    o->marks_fd = open_for_append(o, outlog_marks_name(o->begin));
+    o->full = o->marks_fd < 0 || ftruncate(o->marks_fd, (off_t)(o->marks * OUTLOG_MARK_BYTES)) != 0;
+}
+
+struct outlog *outlog_open(const char *dir, const struct logs_spec *retention, int64_t wall_ms)
 {
     int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
     if (dir_fd < 0)
         return NULL;
-    struct outlog *o = mem_alloc(sizeof *o);
-    *o = (struct outlog){.dir_fd = dir_fd, .fd = -1, .times_fd = -1};
-    o->file_bytes = file_bytes > 0 ? file_bytes : OUTLOG_FILE_BYTES;
-    o->files = files > 0 ? files : OUTLOG_FILES;
-    struct segments s = list(dir_fd);
-    if (s.count > 0)
-        o->end = s.items[s.count - 1].offset + s.items[s.count - 1].len;
+    struct outlog *o = mem_alloc(sizeof(*o));
+    struct outlog_segments s = outlog_segments_list(dir_fd);
+    const struct outlog_segment *last = s.count ? &s.items[s.count - 1] : NULL;
+
+    *o = (struct outlog){.dir_fd = dir_fd, .data_fd = -1, .marks_fd = -1, .starts = true};
+    o->end = last ? last->offset + last->len : 0;
+    if (last && !last->legacy)
+        continue_segment(o, last);
+    else
+        begin_segment(o);
+    int error = errno;
+
     mem_free(s.items);
-    if (!open_segment(o)) {
+    if (o->data_fd < 0) {
         outlog_close(o);
+        errno = error;
         return NULL;
     }
-    if (s.count >= o->files)
-        (void)drop_oldest(o->dir_fd, o->files);
+    outlog_retain(o, retention, wall_ms);
     return o;
 }
 
 void outlog_close(struct outlog *o)
 {
-    if (o == NULL)
+    if (!o)
         return;
-    int why = errno;
-    if (o->fd >= 0)
-        close(o->fd);
-    if (o->times_fd >= 0)
-        close(o->times_fd);
+    close_segment(o);
     close(o->dir_fd);
     mem_free(o);
-    errno = why;
 }
 
-static void keep_time(struct outlog *o, int64_t wall_ms, bool begins_line)
+/* ---- writing ---- */
+
+/* How much of `data` goes into the current segment. Segments end with a line, so that none expires in part. */
+static size_t fitting(struct outlog *o, struct bytes data)
 {
-    int64_t passed_ms = wall_ms - o->last.wall_ms;
-    bool far = o->end - o->last.offset >= TIME_BYTES || passed_ms >= TIME_LONG_MS;
-    bool exact = begins_line && passed_ms > 0 && o->times_bytes < o->file_bytes;
-    if (o->timeless || (!exact && passed_ms >= 0 && (passed_ms < TIME_APART_MS || !far)))
-        return;
-    o->times_bytes += sizeof o->last;
-    o->last = (struct outlog_moment){.offset = o->end, .wall_ms = wall_ms};
-    if (o->times_fd < 0)
-        open_times(o);
-    if (o->times_fd < 0 || write(o->times_fd, &o->last, sizeof o->last) != sizeof o->last)
-        o->timeless = true; /* a part of one would spoil what follows */
+    uint64_t used = used_bytes(o) + OUTLOG_MARK_BYTES;
+    size_t room = used < segment_bytes(o) ? (size_t)(segment_bytes(o) - used) : 0;
+
+    if (data.len <= room)
+        return data.len;
+    const uint8_t *newline = memrchr(data.data, '\n', room);
+
+    o->full = true;
+    if (newline)
+        return (size_t)(newline - data.data) + 1;
+    if (o->end > o->begin)
+        return o->mid_line ? room : 0;
+    return room > 0 ? room : data.len;
 }
 
-void outlog_write(struct outlog *o, const void *data, size_t len, int64_t wall_ms)
+/* Returns how many bytes it wrote; -1: the disk takes none. */
+static ssize_t append(struct outlog *o, enum log_stream stream, struct bytes data, int64_t wall_ms)
 {
-    const uint8_t *p = data;
-    while (len > 0) {
-        if (o->used_bytes >= o->file_bytes && open_segment(o))
-            (void)drop_oldest(o->dir_fd, o->files);
-        keep_time(o, wall_ms, !o->mid_line || memchr(p, '\n', len - 1) != NULL);
-        size_t part = len;
-        if (o->used_bytes < o->file_bytes && part > o->file_bytes - o->used_bytes)
-            part = (size_t)(o->file_bytes - o->used_bytes);
-        ssize_t wrote = write(o->fd, p, part);
-        if (wrote < 0 && errno == EINTR)
-            continue;
-        if (wrote <= 0)
-            return;
-        o->mid_line = p[wrote - 1] != '\n';
-        p += wrote;
-        len -= (size_t)wrote;
-        o->used_bytes += (uint64_t)wrote;
-        o->end += (uint64_t)wrote;
-    }
-}
+    struct outlog_mark m = {o->end, wall_ms > o->last.wall_ms ? wall_ms : o->last.wall_ms, stream,
+                            o->starts};
+    bool is_new =
+        m.starts || o->marks == 0 || m.wall_ms != o->last.wall_ms || stream != o->last.stream;
+    size_t len = fitting(o, data);
 
-static void read_segment(int dir_fd, const struct segment *s, uint64_t from, size_t max,
-                         struct buf *out)
-{
-    char name[NAME_LEN + 1];
-    segment_name(name, s->offset);
-    int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    if (fd < 0)
-        return;
-    buf_reserve(out, max);
-    ssize_t got = pread(fd, out->data + out->len, max, (off_t)(from - s->offset));
-    if (got > 0)
-        out->len += (size_t)got;
-    close(fd);
-}
-
-static void read_from(int dir_fd, const struct segments *s, uint64_t from, struct buf *out,
-                      uint64_t *ret_offset)
-{
-    size_t began = out->len;
-    *ret_offset = from;
-    for (size_t i = 0; i < s->count; i++) {
-        const struct segment *g = &s->items[i];
-        uint64_t at = from + (out->len - began);
-        if (at < g->offset && out->len == began)
-            *ret_offset = from = at = g->offset; /* what came before was rotated away */
-        size_t room = OUTLOG_READ_MAX - (out->len - began);
-        if (at < g->offset || at >= g->offset + g->len || room == 0)
-            continue;
-        uint64_t left = g->offset + g->len - at;
-        read_segment(dir_fd, g, at, left < room ? (size_t)left : room, out);
-    }
-}
-
-/* NULL: it has none. */
-static FILE *open_moments(int dir_fd, uint64_t segment)
-{
-    char name[NAME_LEN + 1];
-    times_name(name, segment);
-    int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    return fd < 0 ? NULL : fdopen(fd, "r");
-}
-
-void outlog_moments(const char *dir, uint64_t from, uint64_t to, struct buf *out)
-{
-    int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir_fd < 0)
-        return;
-    struct segments s = list(dir_fd);
-    for (size_t i = 0; i < s.count; i++) {
-        const struct segment *g = &s.items[i];
-        struct outlog_moment m;
-        FILE *file =
-            g->offset < to && g->offset + g->len > from ? open_moments(dir_fd, g->offset) : NULL;
-        while (file != NULL && fread(&m, sizeof m, 1, file) == 1)
-            buf_append(out, &m, sizeof m);
-        if (file != NULL)
-            fclose(file);
-    }
-    mem_free(s.items);
-    close(dir_fd);
-}
-
-/* The last moment of a file that is not after `wall_ms`. False: all of them are, or it has none. */
-static bool last_before(int dir_fd, uint64_t segment, int64_t wall_ms, uint64_t *ret_offset)
-{
-    struct outlog_moment m;
-    bool found = false;
-    FILE *file = open_moments(dir_fd, segment);
-    while (file != NULL && fread(&m, sizeof m, 1, file) == 1) {
-        if (m.wall_ms > wall_ms)
-            continue;
-        *ret_offset = m.offset;
-        found = true;
-    }
-    if (file != NULL)
-        fclose(file);
-    return found;
-}
-
-/* A clock that was set back leaves later times before earlier ones: the last earlier one counts. */
-uint64_t outlog_since(const char *dir, int64_t wall_ms)
-{
-    uint64_t offset = 0;
-    int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir_fd < 0)
+    if (len == 0)
         return 0;
-    struct segments s = list(dir_fd);
-    for (size_t i = s.count; i > 0; i--)
-        if (last_before(dir_fd, s.items[i - 1].offset, wall_ms, &offset))
-            break;
-    mem_free(s.items);
-    close(dir_fd);
-    return offset;
+    if (o->data_fd < 0 || (is_new && !write_mark(o, &m)))
+        return -1;
+    ssize_t wrote = write(o->data_fd, data.data, len);
+
+    if (wrote <= 0)
+        return -1;
+    if (o->end == o->begin)
+        o->first_ms = m.wall_ms;
+    o->end += (uint64_t)wrote;
+    o->mid_line = data.data[wrote - 1] != '\n';
+    o->starts = false;
+    return wrote;
 }
 
-int outlog_read(const char *dir, const struct outlog_from *from, struct buf *out,
-                uint64_t *ret_offset, uint64_t *ret_next)
+static bool make_room(const struct outlog *o)
 {
-    int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir_fd < 0)
-        return 1;
-    struct segments s = list(dir_fd);
-    int rc = s.count == 0;
-    if (rc == 0) {
-        const struct segment *last = &s.items[s.count - 1];
-        uint64_t end = last->offset + last->len;
-        uint64_t tail = from->tail_bytes > 0 ? from->tail_bytes : OUTLOG_TAIL_BYTES;
-        uint64_t offset = from->offset;
-        tail = tail < OUTLOG_READ_MAX ? tail : OUTLOG_READ_MAX;
-        if (offset == 0 && !from->exact)
-            offset = end > tail ? end - tail : 0;
-        size_t began = out->len;
-        read_from(dir_fd, &s, offset < end ? offset : end, out, ret_offset);
-        *ret_next = *ret_offset + (out->len - began);
-    }
+    struct outlog_segments s = outlog_segments_list(o->dir_fd);
+    size_t with_output = 0;
+
+    for (size_t i = 0; i < s.count; i++)
+        with_output += s.items[i].len > 0;
+    if (with_output > 2)
+        outlog_segment_remove(o->dir_fd, s.items[0].offset);
     mem_free(s.items);
-    close(dir_fd);
-    return rc;
+    return with_output > 2;
+}
+
+/* An empty file needs no space, so its name can record the gap while the disk is still full. */
+static void skip(struct outlog *o, size_t len)
+{
+    uint64_t former = o->begin;
+    bool replaces = o->after_loss && o->end == o->begin;
+
+    o->end += len;
+    begin_segment(o);
+    o->after_loss = true;
+    o->mid_line = false;
+    if (replaces)
+        outlog_segment_remove(o->dir_fd, former);
+}
+
+void outlog_write(struct outlog *o, enum log_stream stream, struct bytes data, int64_t wall_ms)
+{
+    wall_ms = wall_ms > 0 ? wall_ms : 0;
+    while (data.len > 0) {
+        if ((o->full && o->end > o->begin) || wall_ms < o->last.wall_ms - CLOCK_STEP_MS)
+            rotate(o, wall_ms);
+        ssize_t wrote = append(o, stream, data, wall_ms);
+
+        if (wrote >= 0) {
+            data = bytes_of(data.data + wrote, data.len - (size_t)wrote);
+        } else if (!make_room(o)) {
+            skip(o, data.len);
+            return;
+        } else if (o->data_fd < 0) {
+            begin_segment(o);
+        }
+    }
 }

@@ -91,6 +91,16 @@ bool rundir_state(const char *dir, struct run_state *ret, struct arena *mem)
     return run_state_decode(ret, rundir_read(dir, "state", mem), mem, &err) == 0;
 }
 
+bool rundir_source(const char *dir, struct run_source *ret, struct arena *mem)
+{
+    struct wire_error err;
+    struct bytes file = rundir_read(dir, "source", mem);
+    if (file.len > 0 && run_source_decode(ret, file, mem, &err) == 0)
+        return true;
+    *ret = (struct run_source){0};
+    return false;
+}
+
 bool rundir_exit(const char *dir, struct run_exit *ret)
 {
     struct arena mem = {0};
@@ -125,6 +135,8 @@ void rundir_clean(const char *dir)
     for (size_t i = 0; i < sizeof files / sizeof *files; i++)
         if (rundir_path(path, dir, files[i], NULL))
             unlink(path);
+    if (rundir_path(path, dir, "lock", NULL))
+        utimensat(AT_FDCWD, path, NULL, AT_SYMLINK_NOFOLLOW);
 }
 
 void rundir_remove(const char *dir)

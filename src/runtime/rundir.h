@@ -10,7 +10,9 @@
  *     exit     kith-run, synced before it exits             struct run_exit
  *     told     kithd, before it sends the stop signal       empty
  *     lease    kithd, each time its lease is renewed        struct run_lease
- *     out-*    kith-run, see outlog.h
+ *     source   kithd, before the start and later            struct run_source
+ *     out-*, ix-*   kith-run, see outlog_files.h
+ *     shipped-*     kithd, see daemon/logs/log_cursors.h
  *     passwd, group   kith-run, see runner/isolation.h
  *
  * A locked directory without `state` is an instance that is starting. An unlocked one is an instance that has exited,
@@ -62,12 +64,14 @@ struct bytes rundir_read(const char *dir, const char *file, struct arena *mem);
 /* Decode one file; false: absent or not valid. What they point to lies in mem. */
 bool rundir_intent(const char *dir, struct run_intent *ret, struct arena *mem);
 bool rundir_state(const char *dir, struct run_state *ret, struct arena *mem);
+bool rundir_source(const char *dir, struct run_source *ret, struct arena *mem); /* false: zeroed */
 bool rundir_exit(const char *dir, struct run_exit *ret);
 
 /* The lock's open file, close-on-exec, or -1 with errno: EWOULDBLOCK means kith-run holds it. */
 int rundir_lock(const char *dir);
 
-/* Removes all but the output. Then the folder is no instance any more. */
+/* Removes all but the output and its source. The directory is then no instance any more, and the time of its
+ * `lock` says since when. */
 void rundir_clean(const char *dir);
 
 /* Removes a folder of files with all in it. */

@@ -355,6 +355,7 @@ static bool execute(struct site *s, const struct effect *e, kith_time now_us)
     case EFFECT_METRICS:   /* nor keeps anybody a history */
     case EFFECT_FILES:     /* nobody reads any, */
     case EFFECT_SIZE:      /* or writes */
+    case EFFECT_LOG_SOURCE:
     case EFFECT_READ_HISTORY:
     case EFFECT_AUDIT:
     case EFFECT_EXEC:

@@ -39,9 +39,11 @@
 #include "spec/errors.h"
 #include "wire/wire.h"
 
-#define SERVICE_FILE_MAX_SERVICES 512
-#define SERVICE_FILE_MAX_COUNT    10000
-#define SERVICE_FILE_MAX_PRIORITY 1000
+#define SERVICE_FILE_MAX_SERVICES  512
+#define SERVICE_FILE_MAX_COUNT     10000
+#define SERVICE_FILE_MIN_LOG_BYTES (UINT64_C(64) << 10)
+#define SERVICE_FILE_MAX_LOG_BYTES (UINT64_C(1) << 40)
+#define SERVICE_FILE_MAX_PRIORITY  1000
 
 /* One specification must fit into a record with room to spare. */
 #define SERVICE_FILE_MAX_SPEC_BYTES (64 * 1024)

@@ -316,6 +316,27 @@ static const struct schema_key sla_keys[] = {
 };
 static const struct schema sla_schema = {"an SLO", "sla.", TABLE(sla_keys)};
 
+static void read_ship(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field)
+{
+    struct schema_key as_bool = *key;
+    bool ships = true;
+
+    as_bool.type = SCHEMA_BOOL;
+    as_bool.offset = 0;
+    schema_read_value(c, &as_bool, node, &ships);
+    *(bool *)field = !ships;
+}
+
+static const struct schema_key logs_keys[] = {
+    {"size", "size: 50MiB", SCHEMA_SIZE, FIELD(logs_spec, size_bytes),
+     .min = SERVICE_FILE_MIN_LOG_BYTES, .max = SERVICE_FILE_MAX_LOG_BYTES},
+    {"age", "age: 7d", SCHEMA_DURATION_US, FIELD(logs_spec, age_us), .min = 10 * KITH_SEC,
+     .max = KITH_HOUR * 24 * 3650},
+    {"ship", "ship: false", SCHEMA_CUSTOM, FIELD(logs_spec, local), .read = read_ship},
+};
+static const struct schema logs_schema = {"logs", "logs.", TABLE(logs_keys)};
+
 static const struct schema_key service_keys[] = {
     {"service", "service: NAME", SCHEMA_CUSTOM, .required = true, .read = stack_keys_read_name},
     {"count", "count: 3, or count: every for one per host", SCHEMA_CUSTOM, .read = read_count,
@@ -356,6 +377,8 @@ static const struct schema_key service_keys[] = {
      FIELD(service_spec, before_start), .sub = &before_start_schema},
     {"before_stop", "before_stop: {exec: [prog, arg]}", SCHEMA_MAP,
      FIELD(service_spec, before_stop), .sub = &before_stop_schema},
+    {"logs", "logs: {size: 50MiB, age: 7d}", SCHEMA_MAP, FIELD(service_spec, logs),
+     .sub = &logs_schema},
     {"min_up", "min_up: 5s", SCHEMA_DURATION_MS, FIELD(service_spec, min_up_ms), .min = 1,
      .max = DAY_MS},
     {"rollback", "rollback: 5m, or off", SCHEMA_CUSTOM, FIELD(service_spec, rollback_ms),

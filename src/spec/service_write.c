@@ -414,6 +414,19 @@ static void write_times(struct buf *out, const struct service_spec *s)
     }
 }
 
+static void write_logs(struct buf *out, const struct logs_spec *s)
+{
+    struct line l = {out, "logs", false};
+
+    if (s->size_bytes)
+        print_size(item(&l, "size"), s->size_bytes);
+    if (s->age_us)
+        print_ms(item(&l, "age"), (uint64_t)s->age_us / 1000);
+    if (s->local)
+        buf_str(item(&l, "ship"), "false");
+    end(&l);
+}
+
 static void write_sla(struct buf *out, const struct sla_spec *s)
 {
     struct line l = {out, "sla", false};
@@ -488,6 +501,7 @@ void service_write(struct buf *out, const struct service_spec *s)
     if (s->priority)
         buf_printf(out, "priority: %u\n", s->priority);
     write_sla(out, &s->sla);
+    write_logs(out, &s->logs);
     mesh_write(out, &s->mesh);
     peering_keys_write(out, &s->abroad);
     if (s->bus.uses)

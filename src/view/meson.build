@@ -36,6 +36,7 @@ kith_view = static_library(
         'view_alerts.c',
         'view_forecast.c',
         'view_history.c',
+        'view_logs.c',
         'view_table.c',
         'view_yaml.c',
     ),

@@ -14,22 +14,23 @@
 #include "wire/wire_metric.h"
 
 enum effect_kind {
-    EFFECT_SEND,      /* to an address, over a DEALER that is made on demand */
-    EFFECT_REPLY,     /* on the route a frame came by; dropped when it is gone */
-    EFFECT_PUBLISH,   /* to all subscribers of its own PUB */
-    EFFECT_SUBSCRIBE, /* connect to a neighbour's PUB, or disconnect */
-    EFFECT_RING,      /* a key of the ring is known: connect; with the secret: bind the sockets */
-    EFFECT_ADMIT,     /* a key may (or may no longer) subscribe to its own PUB */
-    EFFECT_STORE,     /* one batch of writes, answered by EVENT_STORED with its token */
-    EFFECT_CLAIM,     /* can these ports be bound on the host's address? */
-    EFFECT_START,     /* start a process under kith-run */
-    EFFECT_FILES,     /* what a running instance is to find in its files by now */
-    EFFECT_SIZE,      /* how large an instance's folder is: EVENT_SIZED answers */
-    EFFECT_SIGNAL,    /* to an instance's process; 9 means all it has started */
-    EFFECT_LEASE,     /* an instance may run longer */
-    EFFECT_CLEAN,     /* the exit status is known here: kith-run's directory may go */
-    EFFECT_CHECK,     /* run one health check */
-    EFFECT_READ_LOG,  /* read an instance's output */
+    EFFECT_SEND,       /* to an address, over a DEALER that is made on demand */
+    EFFECT_REPLY,      /* on the route a frame came by; dropped when it is gone */
+    EFFECT_PUBLISH,    /* to all subscribers of its own PUB */
+    EFFECT_SUBSCRIBE,  /* connect to a neighbour's PUB, or disconnect */
+    EFFECT_RING,       /* a key of the ring is known: connect; with the secret: bind the sockets */
+    EFFECT_ADMIT,      /* a key may (or may no longer) subscribe to its own PUB */
+    EFFECT_STORE,      /* one batch of writes, answered by EVENT_STORED with its token */
+    EFFECT_CLAIM,      /* can these ports be bound on the host's address? */
+    EFFECT_START,      /* start a process under kith-run */
+    EFFECT_FILES,      /* what a running instance is to find in its files by now */
+    EFFECT_SIZE,       /* how large an instance's folder is: EVENT_SIZED answers */
+    EFFECT_SIGNAL,     /* to an instance's process; 9 means all it has started */
+    EFFECT_LEASE,      /* an instance may run longer */
+    EFFECT_CLEAN,      /* the exit status is known here: kith-run's directory may go */
+    EFFECT_CHECK,      /* run one health check */
+    EFFECT_READ_LOG,   /* read an instance's output, or list the stored outputs */
+    EFFECT_LOG_SOURCE, /* a running instance's service has another name or retention */
     EFFECT_EXEC, /* run a program where an instance runs, or go on with one: EVENT_EXEC_SAID answers */
     EFFECT_READ_ZONE,    /* of this host's time zones: EVENT_ZONE_READ answers */
     EFFECT_METRICS,      /* what is known here, for the history: answers EVENT_MEASURE */
@@ -138,6 +139,12 @@ struct effect_start {
     struct network_start network;
     const struct run_secret *secrets; /* opened: they go into no file */
     uint32_t secrets_n;
+    struct run_source source; /* without a service: a process of the daemon itself */
+};
+
+struct effect_log_source {
+    struct ulid instance;
+    struct run_source source;
 };
 
 struct effect_files {
@@ -201,6 +208,12 @@ struct effect_read_log {
     uint32_t tail_bytes;
     int64_t since_ms; /* wall clock; 0: not by time */
     bool timestamps;  /* at the beginning of each line */
+    bool has_query;
+    struct log_query query;
+    /* Instead of reading: list the output of `instance`, of the service with this name or id, and of unknown origin. */
+    bool list;
+    struct bytes service;
+    struct ulid service_id;
 };
 
 struct effect_exec {
@@ -509,6 +522,7 @@ struct effect {
         struct ulid clean;
         struct effect_check check;
         struct effect_read_log read_log;
+        struct effect_log_source log_source;
         struct bytes read_zone; /* its name, such as Europe/Berlin */
         struct effect_exec exec;
         struct effect_metrics figures;

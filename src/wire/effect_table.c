@@ -82,6 +82,7 @@ static const struct wire_field effect_start_fields[] = {
     TABLE_LIST(effect_start, 16, files, STRUCT, .sub = &file_spec_struct, .secret = true),
     TABLE_FIELD(effect_start, 17, artifact, STRUCT, .sub = &artifact_spec_struct),
     TABLE_LIST(effect_start, 18, secrets, STRUCT, .sub = &run_secret_struct, .secret = true),
+    TABLE_FIELD(effect_start, 19, source, STRUCT, .sub = &run_source_struct),
     TABLE_FIELD(effect_start, 40, network, STRUCT, .sub = &network_start_struct),
     TABLE_FIELD(effect_start, 50, lease_us, I64),
     TABLE_FIELD(effect_start, 51, lease_grace_ms, U32),
@@ -164,8 +165,19 @@ static const struct wire_field effect_read_log_fields[] = {
     TABLE_FIELD(effect_read_log, 4, tail_bytes, U32),
     TABLE_FIELD(effect_read_log, 5, since_ms, I64),
     TABLE_FIELD(effect_read_log, 6, timestamps, BOOL),
+    TABLE_FIELD(effect_read_log, 7, has_query, BOOL),
+    TABLE_FIELD(effect_read_log, 8, query, STRUCT, .sub = &log_query_struct),
+    TABLE_FIELD(effect_read_log, 9, list, BOOL),
+    TABLE_FIELD(effect_read_log, 10, service, STR),
+    TABLE_FIELD(effect_read_log, 11, service_id, ULID),
 };
 TABLE(effect_read_log);
+
+static const struct wire_field effect_log_source_fields[] = {
+    TABLE_FIELD(effect_log_source, 1, instance, ULID),
+    TABLE_FIELD(effect_log_source, 2, source, STRUCT, .sub = &run_source_struct),
+};
+TABLE(effect_log_source);
 
 static const struct wire_field metric_process_fields[] = {
     TABLE_FIELD(metric_process, 1, of, STR),
@@ -436,6 +448,7 @@ const struct effect_kind_table effect_kinds[] = {
     [EFFECT_DISCARD] = {"discard", &effect_clean_table},
     [EFFECT_CHECK] = {"check", &effect_check_table},
     [EFFECT_READ_LOG] = {"read-log", &effect_read_log_table},
+    [EFFECT_LOG_SOURCE] = {"log-source", &effect_log_source_table},
     [EFFECT_READ_ZONE] = {"read-zone", &effect_export_table},
     [EFFECT_METRICS] = {"figures", &effect_metrics_table},
     [EFFECT_EXEC] = {"exec", &effect_exec_table},

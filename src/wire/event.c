@@ -131,9 +131,17 @@ static const struct wire_field event_checked_fields[] = {
 TABLE(event_checked);
 
 static const struct wire_field event_log_read_fields[] = {
-    TABLE_FIELD(event_log_read, 1, request, U64), TABLE_FIELD(event_log_read, 2, offset, U64),
-    TABLE_FIELD(event_log_read, 3, next, U64),    TABLE_FIELD(event_log_read, 4, data, BYTES),
-    TABLE_FIELD(event_log_read, 5, why, STR),     TABLE_FIELD(event_log_read, 6, timestamps, BOOL),
+    TABLE_FIELD(event_log_read, 1, request, U64),
+    TABLE_FIELD(event_log_read, 2, offset, U64),
+    TABLE_FIELD(event_log_read, 3, next, U64),
+    TABLE_FIELD(event_log_read, 4, data, BYTES),
+    TABLE_FIELD(event_log_read, 5, why, STR),
+    TABLE_FIELD(event_log_read, 6, timestamps, BOOL),
+    TABLE_FIELD(event_log_read, 7, bad_query, BOOL),
+    TABLE_FIELD(event_log_read, 8, has_page, BOOL),
+    TABLE_FIELD(event_log_read, 9, page, STRUCT, .sub = &log_page_struct),
+    TABLE_FIELD(event_log_read, 10, source, STRUCT, .sub = &run_source_struct),
+    TABLE_LIST(event_log_read, 11, logs, STRUCT, .sub = &log_info_struct),
 };
 TABLE(event_log_read);
 

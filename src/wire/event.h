@@ -189,6 +189,12 @@ struct event_log_read {
     struct bytes data;
     struct bytes why; /* not empty: it could not be read */
     bool timestamps;  /* `data` has them */
+    bool bad_query;   /* `why` is the client's mistake */
+    bool has_page;
+    struct log_page page;
+    struct run_source source;    /* without a service: the directory does not name one */
+    const struct log_info *logs; /* of a list; without their host */
+    uint32_t logs_n;
 };
 
 struct event_zone_read {

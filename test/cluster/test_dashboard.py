@@ -55,7 +55,7 @@ meta: {about: %s}
 """ % tuple(map(json.dumps, (MARKUP + TURNED + LONG[:3000], MARKUP, TURNED, LONG[:4000])))
 
 PAGES = ("", "services", "services/api", "services/api/0", "services/odd", "hosts", "hosts/h1", "alerts", "changes", "graph", "keys",
-         "messages", "settings", "stacks", "data")
+         "messages", "settings", "stacks", "data", "logs?services=api,odd")
 CHIEF = ("", "services", "services/api")
 
 
@@ -581,12 +581,55 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
     open_signed_in(b, peer)
 
 
+def logs_are_searched(cluster, b):
+    """Over two services, one of them removed, by text, stream and time; a gap and a wrong expression are named."""
+    peer = cluster.peers[0]
+    apply(peer, """
+service: gone
+run: {exec: [sh, -c, "echo 'paid 1+1'; echo declined >&2; exec sleep 1000"]}
+---
+service: chatty
+logs: {size: 64KiB}
+run: {exec: [sh, -c, "seq -f 'line %%g %s' 3000; echo paid twice; exec sleep 1000"]}
+""" % (50 * "x"))
+    wait("their output", lambda: {"declined", "twice"} <= set(peer.kith("logs", "gone", "chatty", "-n", "1").split()), 60)
+    peer.kith("rm", "gone", "--wait")
+
+    def search(**fields):
+        for label, text in fields.items():
+            b.find("field", label).clear()
+            b.find("field", label).send_keys(text)
+        b.find("button", "Search").click()
+
+    def shows(*wanted):
+        script = "return [...document.querySelectorAll('.log-lines li:not(.gap) .text')].map((e) => e.textContent).sort()"
+        eventually("the lines %s" % (wanted,), lambda: b.run(script) == sorted(wanted))
+
+    b.open(ui(peer, "services/chatty"))
+    b.find("link", "Search its logs").click()
+    b.sees("The newest 500 lines")
+    b.find("button", "Show older lines").click()
+    b.sees("they exceeded the retention")
+    search(Services="gone, chatty", Matching=r"paid (1\+1|twice)")
+    shows("paid 1+1", "paid twice")
+    b.sees("(exited)")
+    search(Until="1h")
+    shows()
+    b.open(ui(peer, "logs?services=gone&stream=stderr&since=1h"))
+    shows("declined")
+    well(b)
+    search(Matching="(")
+    b.sees("not a regular expression")
+    b.problems()  # the refused request
+    peer.kith("rm", "chatty", "--wait")
+
+
 STORY = (
     the_first_view_is_small_and_says_that_all_is_well, an_operator_finds_and_mends_by_mouse, and_by_keys_alone,
     it_speaks_to_a_screen_reader_and_stands_still, what_stays_in_sight_is_not_drawn_anew, alerts_are_looked_after_and_silenced,
     rules_are_changed_and_receivers_kept, an_operator_drains_a_host_by_keys_alone,
     a_specification_is_changed_with_the_difference_in_sight, an_instance_tells_how_its_checks_went, far_hosts_are_on_a_map,
-    services_are_grouped_by_stack,
+    services_are_grouped_by_stack, logs_are_searched,
     settings_follow_a_person, what_services_say_is_odd, every_page_fits_and_is_for_everybody, another_site_changes_and_reads_nothing,
     a_peer_that_is_away_and_comes_back, a_holder_is_shown_what_he_may_see_and_do)
 

@@ -35,6 +35,18 @@ def alerting(page, _lab):
     page.replacements["ID"] = page.query("alerts silences")[0]["id"]
 
 
+@scenario("docs/guides/operate/logs.md")
+def logs(page, _lab):
+    for name in ("web", "api"):
+        page.apply(page.block("logs: {size").replace("service: web", "service: " + name))
+    page.run("kith logs web ", shows="started", retry_s=30)
+    page.start("kith logs web -f").await_output("started").stop()
+    page.run("kith logs web -o json", shows='"stream":"stdout"')
+    page.run("kith telemetry set --logs journald")
+    page.apply(page.block("logs: {size").replace("service: web", "service: late"))
+    page.await_output("kith telemetry", " ok ")
+
+
 @scenario("docs/guides/operate/auto-remediation.md")
 def auto_remediation(page, _lab):
     page.run("kith heal --all")

@@ -4,6 +4,7 @@ web_pages = files(
     'pages/charts.js', 'pages/checks.js', 'pages/data.js',
     'pages/dialog.js', 'pages/earnings.js', 'pages/editor.js', 'pages/graph.js', 'pages/health.js',
     'pages/hosts.js', 'pages/icon.svg', 'pages/index.html', 'pages/instance.js', 'pages/jobs.js', 'pages/keys.js', 'pages/logs.js',
+    'pages/log-search.js', 'pages/logs-page.js',
     'pages/manifest.webmanifest', 'pages/map.js', 'pages/messages.js', 'pages/overview.js', 'pages/parts.js', 'pages/queues.js', 'pages/rows.js',
     'pages/rules.js', 'pages/series.js', 'pages/service.js', 'pages/services.js', 'pages/settings-page.js', 'pages/settings.js',
     'pages/sign.js', 'pages/stacks.js', 'pages/state.js', 'pages/style.css', 'pages/theme.js', 'pages/traffic.js', 'pages/view.js', 'pages/words.js',

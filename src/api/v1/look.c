@@ -177,17 +177,6 @@ void native_what_if(struct exchange *x)
 /* ---- what happened ---- */
 
 /* Of a parameter that is a number. False: it is none, and the answer says so. */
-static bool number(struct exchange *x, const char *name, uint64_t max, uint64_t *ret)
-{
-    int r = target_number(&x->target, name, ret);
-
-    if (r == TARGET_BAD || (r == 0 && *ret > max)) {
-        answer_error(x, 400, "bad_request", "%s: expected a whole number", name);
-        return false;
-    }
-    return true;
-}
-
 void native_commands(struct exchange *x)
 {
     native_ask(x, WIRE_GET_COMMANDS, &(struct get_commands){.limit = COMMANDS_MAX}, native_list);
@@ -230,7 +219,8 @@ void native_events(struct exchange *x)
 {
     uint64_t after = 0, limit = 0;
 
-    if (number(x, "after", UINT64_MAX, &after) && number(x, "limit", UINT32_MAX, &limit))
+    if (native_number(x, "after", UINT64_MAX, &after) &&
+        native_number(x, "limit", UINT32_MAX, &limit))
         native_ask(x, WIRE_GET_EVENTS,
                    &(struct get_events){.after = after, .limit = (uint32_t)limit}, list_events);
 }
@@ -283,44 +273,4 @@ void native_realms(struct exchange *x)
 void native_realm(struct exchange *x)
 {
     native_ask(x, WIRE_GET_REALMS, &(struct get_realms){.name = x->match.args[0]}, native_list);
-}
-
-/* ---- logs ---- */
-
-static void show_log(struct exchange *x, enum wire_kind kind, struct bytes payload)
-{
-    struct logs logs;
-    struct wire_error err;
-
-    (void)kind;
-    if (logs_decode(&logs, payload, &x->mem, &err)) {
-        answer_error(x, 500, "internal", "cannot parse the daemon's response");
-        return;
-    }
-    x->unsettled = logs.data.len == 0; /* more of it is waited for */
-    if (target_flag(&x->target, "raw")) {
-        answer_text(x, "application/octet-stream", "");
-        buf_append(&x->answer.body, logs.data.data, logs.data.len);
-        return;
-    }
-    /* One byte that is no text becomes three. */
-    struct bytes text = wire_text_make(&x->mem, logs.data, 3 * logs.data.len);
-
-    native_answer(
-        x, 200,
-        json_pack("{s:s, s:I, s:I, s:o}", "instance", ulid_text(&logs.instance).s, "offset",
-                  (json_int_t)logs.offset, "next", (json_int_t)logs.next, "text",
-                  text.len ? json_stringn((const char *)text.data, text.len) : json_string("")));
-}
-
-void native_logs(struct exchange *x)
-{
-    struct get_logs request = {.instance = x->match.args[0]};
-    uint64_t tail = 0;
-
-    if (!number(x, "offset", UINT64_MAX, &request.offset) || !number(x, "tail", UINT32_MAX, &tail))
-        return;
-    request.tail_bytes = (uint32_t)tail;
-    request.timestamps = target_flag(&x->target, "timestamps");
-    native_ask(x, WIRE_GET_LOGS, &request, show_log);
 }

@@ -14,6 +14,7 @@ kith_api_v1_sources = files(
     'flags.c',
     'heals.c',
     'history.c',
+    'logs.c',
     'look.c',
     'message.c',
     'metrics.c',

@@ -37,6 +37,8 @@ void native_service_file(struct exchange *x); /* as it could be applied again */
 void native_instances(struct exchange *x);    /* `service`, `all` */
 void native_instance(struct exchange *x);
 void native_logs(struct exchange *x); /* `offset`, `tail`, `raw` */
+void native_stored_logs(struct exchange *x);
+void native_log_lines(struct exchange *x);
 void native_sessions(struct exchange *x);
 void native_graph(struct exchange *x); /* `dot` */
 void native_graph_versions(struct exchange *x);

@@ -303,3 +303,14 @@ void native_accepted(struct exchange *x, enum wire_kind kind, struct bytes paylo
 {
     first(x, kind, payload, 202);
 }
+
+bool native_number(struct exchange *x, const char *name, uint64_t max, uint64_t *ret)
+{
+    int r = target_number(&x->target, name, ret);
+
+    if (r == TARGET_BAD || (r == 0 && *ret > max)) {
+        answer_error(x, 400, "bad_request", "%s: expected a whole number", name);
+        return false;
+    }
+    return true;
+}

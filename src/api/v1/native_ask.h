@@ -18,6 +18,8 @@
 /* Fills in the message from body and query, over what is set already. False: it cannot be read, and the answer says why
  * (400). */
 bool native_read(struct exchange *x, const struct wire_struct *type, void *message);
+/* A query parameter; *ret stays if it is absent. False: it is wrong, and the answer says so (400). */
+bool native_number(struct exchange *x, const char *name, uint64_t max, uint64_t *ret);
 /* The body as JSON, an empty object when there is none (NULL: it is no JSON, as above), and the query's parameters as
  * an object. For the caller to give back. */
 json_t *native_body(struct exchange *x);

@@ -47,6 +47,8 @@ static const struct route routes[] = {
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/start", native_start},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/restart", native_restart},
     {METHOD_GET, ROUTE_READS, "/api/v1/services/:/rollout", native_rollout},
+    {METHOD_GET, ROUTE_SECRETS, "/api/v1/services/:/logs", native_stored_logs},
+    {METHOD_GET, ROUTE_SECRETS, "/api/v1/services/:/logs/:", native_log_lines},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/rollback", native_rollback},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/check", native_check_service},
     {METHOD_POST, ROUTE_CHANGES, "/api/v1/validate", native_validate},

@@ -143,6 +143,8 @@ const struct native_verb native_verbs[] = {
     {"exposure", METHOD_GET, "/api/v1/what-if", NULL},
     {"events", METHOD_GET, "/api/v1/events", NULL},
     {"logs", METHOD_GET, "/api/v1/instances/:/logs", NULL},
+    {"logs", METHOD_GET, "/api/v1/services/:/logs", NULL},
+    {"logs", METHOD_GET, "/api/v1/services/:/logs/:", NULL},
     NOT_HERE("profile", "holds a conversation with each host, as exec does, and sums them up"),
     NOT_HERE("messages", "hands out a key, which belongs into a file of who asks for it"),
     NOT_HERE("messages grow", "copies all messages through a directory of the user's machine"),

@@ -38,6 +38,7 @@
 #include "runner/lease.h"
 #include "runner/measure.h"
 #include "runner/network.h"
+#include "runner/output.h"
 #include "runner/probe.h"
 #include "runner/reload.h"
 #include "runner/rsh.h"
@@ -45,7 +46,6 @@
 #include "runner/volume_sync.h"
 #include "runtime/confine.h"
 #include "runtime/numa.h"
-#include "runtime/outlog.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
 #include "runtime/runfiles.h"
@@ -67,8 +67,9 @@ struct run {
     const char *dir;
     struct arena mem;
     struct run_intent intent;
-    struct outlog *log;
-    int signal_fd, output_fd, memory_fd;
+    struct output output;
+    struct output_pipes pipes; /* of a process that has just started */
+    int signal_fd, memory_fd;
     struct confined confined;
     struct container_run box;
     struct end end; /* of the child, its first process, and all it started */
@@ -151,28 +152,6 @@ static int write_exit(const struct run *r)
 
 /* ---- while it runs ---- */
 
-/* Copies what a process wrote into the log. False: there is no more for now. */
-static bool copy_output(struct run *r, int *fd)
-{
-    char chunk[64 << 10];
-    ssize_t got = read(*fd, chunk, sizeof chunk);
-    if (got > 0)
-        outlog_write(r->log, chunk, (size_t)got, clock_wall_us() / KITH_MS);
-    else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
-        close(*fd);
-        *fd = -1;
-    }
-    return got > 0;
-}
-
-static void note(struct run *r, const char *what, const char *why)
-{
-    char line[RUNDIR_REPORT_MAX];
-    int len = snprintf(line, sizeof line, "kith-run: %s: %s\n", what, why);
-    outlog_write(r->log, line, (size_t)len < sizeof line ? (size_t)len : sizeof line - 1,
-                 clock_wall_us() / KITH_MS);
-}
-
 /* Takes every child that has ended. False: none is left at all. */
 static bool reap(struct run *r)
 {
@@ -189,7 +168,7 @@ static bool reap(struct run *r)
         }
         char said[RELOAD_SAID_MAX];
         if (reload_ended(&r->reload, pid, status, said) && said[0] != '\0')
-            note(r, "reload", said);
+            output_note(&r->output, "reload", said);
         if (hook_ended(&r->hook, pid))
             end_signal(&r->end, r->hook.signal, END_BY_KITHD);
         if (pid == r->end.first && !r->end.first_ended) {
@@ -199,13 +178,14 @@ static bool reap(struct run *r)
     }
 }
 
-/* kithd has written that its files are others. */
+/* kithd has changed the instance's files or its retention. */
 static void on_news(struct run *r)
 {
     char why[256] = "";
     uint32_t changed = files_renew(&r->files, why, sizeof why);
+    output_retain(&r->output);
     if (why[0] != '\0')
-        note(r, "files", why);
+        output_note(&r->output, "files", why);
     if (r->up && !r->end.first_ended)
         reload_tell(&r->reload, &r->files, changed, r->end.first);
 }
@@ -223,10 +203,12 @@ static void on_kithd(struct run *r, int signal)
         return;
     }
     if (!r->end.first_ended &&
-        hook_holds(&r->hook, &r->intent, box_of(r), &r->confined, signal, why, sizeof why))
+        hook_holds(&r->hook, &r->intent, box_of(r), &r->confined, signal, why, sizeof why)) {
+        output_add(&r->output, &r->hook.pipes);
         return;
+    }
     if (why[0] != '\0')
-        note(r, "before_stop", why);
+        output_note(&r->output, "before_stop", why);
     end_signal(&r->end, signal, END_BY_KITHD);
 }
 
@@ -249,7 +231,7 @@ static void on_lease(struct run *r)
         grace_us = kith_time_min(grace_us, r->intent.lease_grace_ms * KITH_MS);
     switch (run_lease_look(&r->lease, r->dir, grace_us)) {
     case RUN_LEASE_OVER:
-        note(r, "ends", "its lease has expired");
+        output_note(&r->output, "ends", "its lease has expired");
         end_signal(&r->end, signal, END_BY_KITHD);
         break;
     case RUN_LEASE_KILL:
@@ -260,48 +242,41 @@ static void on_lease(struct run *r)
     }
 }
 
-/* For poll(): until the time, or for an hour, whichever is sooner. */
-static int wait_ms(kith_time until_us)
+/* Waits until the time, or for an hour, whichever is sooner. */
+static void wait_for(struct pollfd *fds, nfds_t count, kith_time until_us)
 {
-    kith_time left_us = kith_time_min(until_us - clock_now_us(), KITH_HOUR);
-    if (until_us == KITH_NEVER)
-        return -1;
-    return left_us > 0 ? (int)(left_us / KITH_MS) + 1 : 0;
+    kith_time now_us = clock_now_us();
+    kith_time left_us = until_us > now_us ? kith_time_min(until_us - now_us, KITH_HOUR) : 0;
+    struct timespec left = {left_us / KITH_SEC, left_us % KITH_SEC * 1000};
+    ppoll(fds, count, until_us == KITH_NEVER ? NULL : &left, NULL);
 }
 
 static void supervise(struct run *r)
 {
+    output_add(&r->output, &r->pipes);
     while (reap(r)) {
         if (!r->end.first_ended)
             reload_go(&r->reload, &r->files, &r->intent);
+        output_add(&r->output, &r->reload.pipes);
         struct pollfd fds[] = {{.fd = r->signal_fd, .events = POLLIN},
-                               {.fd = r->output_fd, .events = POLLIN},
-                               {.fd = r->hook.begun ? r->hook.output_fd : -1, .events = POLLIN},
-                               {.fd = r->reload.output_fd, .events = POLLIN},
                                {.fd = r->lease.fd, .events = POLLIN},
                                {.fd = r->memory_fd, .events = POLLIN},
-                               {.fd = r->isolation.fd, .events = POLLPRI}};
+                               {.fd = r->isolation.fd, .events = POLLPRI},
+                               {.fd = output_fd(&r->output), .events = POLLIN}};
         kith_time at_us = kith_time_min(end_time(&r->end), hook_time(&r->hook));
-        poll(fds, sizeof fds / sizeof *fds, wait_ms(kith_time_min(at_us, reload_time(&r->reload))));
+        at_us = kith_time_min(at_us, output_deadline(&r->output));
+        wait_for(fds, sizeof fds / sizeof *fds, kith_time_min(at_us, reload_time(&r->reload)));
         if (fds[0].revents != 0)
             on_signals(r);
         if (fds[1].revents != 0)
-            copy_output(r, &r->output_fd);
-        if (fds[2].revents != 0)
-            copy_output(r, &r->hook.output_fd);
-        if (fds[3].revents != 0)
-            copy_output(r, &r->reload.output_fd);
-        if (fds[4].revents != 0)
             on_lease(r);
-        if (fds[5].revents != 0 && confine_heard(&r->confined, r->memory_fd))
+        if (fds[2].revents != 0 && confine_heard(&r->confined, r->memory_fd))
             end_signal(&r->end, SIGKILL, END_BY_KITHD);
-        if (fds[6].revents != 0)
+        if (fds[3].revents != 0)
             isolation_renew(&r->isolation);
+        output_turn(&r->output);
     }
-    while (r->output_fd >= 0 && copy_output(r, &r->output_fd))
-        ;
-    while (r->hook.begun && r->hook.output_fd >= 0 && copy_output(r, &r->hook.output_fd))
-        ;
+    output_drain(&r->output);
 }
 
 /* ---- start and end ---- */
@@ -330,8 +305,8 @@ static int run_before(struct run *r, char *why, size_t why_size)
     r->called = box_of(r) != NULL;
     r->intent.before_stop.argv_n = 0;   /* not for this one */
     const struct confined of_box = {0}; /* it is in the container's */
-    int rc = child_start(&intent, r->called ? &of_box : &r->confined, &r->end.first, &r->output_fd,
-                         why, why_size);
+    int rc = child_start(&intent, r->called ? &of_box : &r->confined, &r->end.first, &r->pipes, why,
+                         why_size);
     if (rc != 0)
         return rc;
     kith_time until_us = clock_now_us() + hook->timeout_ms * KITH_MS;
@@ -366,7 +341,7 @@ static int start_box(struct run *r, char *why, size_t why_size)
         rc = run_before(r, why, why_size);
     r->end.boxed = true;
     if (rc == 0)
-        return container_start(&r->box, &r->end.first, &r->output_fd, why, why_size);
+        return container_start(&r->box, &r->end.first, &r->pipes, why, why_size);
     container_end(&r->box,
                   NULL); /* before kithd hears of it, which may start the next one at once */
     return rc;
@@ -397,8 +372,8 @@ static int prepare(struct run *r, char *why, size_t why_size)
         snprintf(why, why_size, "no valid intent in %s", r->dir);
         return CHILD_HOST;
     }
-    r->log = outlog_open(r->dir, r->intent.log_file_bytes, r->intent.log_files);
-    if (r->log == NULL) { /* people may ask for its output as soon as it is said to run */
+    if (!output_open(&r->output,
+                     r->dir)) { /* people may ask for its output as soon as it is said to run */
         snprintf(why, why_size, "cannot write output into %s: %s", r->dir, strerror(errno));
         return CHILD_HOST;
     }
@@ -407,7 +382,8 @@ static int prepare(struct run *r, char *why, size_t why_size)
         return CHILD_HOST;
     }
     if (geteuid() != 0 && own_user_parse(r->intent.user) >= OWN_USER_FIRST)
-        note(r, "warning", "it runs as the daemon's user, because only root can give it its own");
+        output_note(&r->output, "warning",
+                    "it runs as the daemon's user, because only root can give it its own");
     int rc = isolation_begin(&r->isolation, &r->intent, r->dir, why, why_size);
     if (rc == 0)
         rc = secrets_begin(&r->secrets, &r->intent, &r->mem, why, why_size);
@@ -441,14 +417,15 @@ static int prepare(struct run *r, char *why, size_t why_size)
         rc = run_before(r, why, why_size);
     if (rc != 0)
         return rc;
-    return child_start(&r->intent, &r->confined, &r->end.first, &r->output_fd, why, why_size);
+    return child_start(&r->intent, &r->confined, &r->end.first, &r->pipes, why, why_size);
 }
 
 static int run(const char *dir)
 {
     static struct run r; /* not on the stack: most of its pages are never touched */
     r.dir = dir;
-    r.signal_fd = r.output_fd = r.memory_fd = r.lease.fd = r.reload.output_fd = r.isolation.fd = -1;
+    r.signal_fd = r.memory_fd = r.lease.fd = r.isolation.fd = -1;
+    r.pipes = r.reload.pipes = r.hook.pipes = (struct output_pipes){-1, -1};
     r.files.dir = dir;
     r.box.files = &r.files;
     r.box.secrets = &r.secrets;
@@ -472,7 +449,7 @@ static int run(const char *dir)
                                    : '-',
                rc == 0 ? "" : why, rc == CHILD_HOST);
     else if (rc != 0)
-        note(&r, "ends", why);
+        output_note(&r.output, "ends", why);
     r.up = rc == 0;
     if (r.end.first > 0)
         supervise(&r);
@@ -482,7 +459,7 @@ static int run(const char *dir)
     confine_remove(&r.confined);
     if (rc == 0 || told)
         rc = write_exit(&r);
-    outlog_close(r.log);
+    output_close(&r.output);
     files_end(&r.files);
     isolation_end(&r.isolation);
     arena_deinit(&r.mem);

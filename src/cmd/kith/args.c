@@ -1,8 +1,11 @@
 #include "cmd/kith/args.h"
 
 #include "base/nearest.h"
+#include "os/clock.h"
 #include "spec/units.h"
+#include "view/rfc3339.h"
 
+#include <stdio.h>
 #include <string.h>
 
 const struct flag args_flags[FLAG_COUNT] = {
@@ -137,7 +140,12 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_PRIORITY] = {"priority", 0, FLAG_TEXT, "PRIORITY", "low, normal (the default) or high"},
     [FLAG_LINES] = {"lines", 0, FLAG_SWITCH, NULL,
                     "treat each line of standard input as one message, as it arrives"},
-    [FLAG_SINCE] = {"since", 0, FLAG_DURATION, "TIME", "start this long ago, such as 10m or 1h30m"},
+    [FLAG_SINCE] = {"since", 0, FLAG_DURATION, "TIME",
+                    "start this long ago, such as 1h30m, or at a time: '2027-01-31 14:00'"},
+    [FLAG_UNTIL] = {"until", 0, FLAG_DURATION, "TIME", "stop this long ago, or at a time"},
+    [FLAG_GREP] = {"grep", 0, FLAG_TEXT, "PATTERN",
+                   "only lines that match this regular expression; (?i) ignores case"},
+    [FLAG_STREAM] = {"stream", 0, FLAG_TEXT, "stdout|stderr", "only lines of this stream"},
     [FLAG_FOR] = {"for", 0, FLAG_DURATION, "TIME", "the duration, such as 10s or 1h"},
     [FLAG_EXPORT] =
         {"export", 0, FLAG_LIST, "SERVICE",
@@ -322,6 +330,44 @@ static int take_number(struct args *a, enum flag_id id, const char *value, struc
     return 0;
 }
 
+/* A date alone is its midnight. 0: it is no time, or one before 1970. */
+static int64_t read_time_ms(const char *text)
+{
+    char midnight[sizeof("2006-01-02 00:00")];
+    int64_t wall_ms;
+
+    if (strlen(text) == strlen("2006-01-02")) {
+        snprintf(midnight, sizeof(midnight), "%.10s 00:00", text);
+        text = midnight;
+    }
+    return rfc3339_read(text, &wall_ms) && wall_ms > 0 ? wall_ms : 0;
+}
+
+int64_t args_time_ms(const struct args *a, enum flag_id id)
+{
+    if (!args_has(a, id))
+        return 0;
+    int64_t wall_ms =
+        a->text[id] ? read_time_ms(a->text[id]) : clock_wall_us() / KITH_MS - a->number[id];
+
+    return wall_ms > 0 ? wall_ms : 1;
+}
+
+static int take_time(struct args *a, enum flag_id id, const char *value, struct buf *why)
+{
+    int64_t us, wall_ms = read_time_ms(value);
+
+    if (!wall_ms && (units_duration_us(bytes_str(value), &us) || us < 1000))
+        return bad_value(
+            id, value,
+            "a time with its unit, such as 10m or 2h, or a date such as '2027-01-31 14:00'", why);
+    a->text[id] = wall_ms ? value : NULL;
+    a->number[id] = wall_ms ? clock_wall_us() / KITH_MS - wall_ms : us / 1000;
+    if (a->number[id] <= 0 && id == FLAG_SINCE)
+        return bad_value(id, value, "a time in the past; without an offset it is local time", why);
+    return 0;
+}
+
 static int take_duration(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     int64_t us;
@@ -355,7 +401,8 @@ static int take(struct args *a, enum flag_id id, const char *value, struct buf *
     case FLAG_LIST:
         return take_list(a, id, value, why);
     case FLAG_DURATION:
-        return take_duration(a, id, value, why);
+        return id == FLAG_SINCE || id == FLAG_UNTIL ? take_time(a, id, value, why)
+                                                    : take_duration(a, id, value, why);
     case FLAG_NUMBER:
         return take_number(a, id, value, why);
     case FLAG_CHOICE:

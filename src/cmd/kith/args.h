@@ -45,6 +45,9 @@ enum flag_id {
     FLAG_LINES,
     FLAG_SORT,
     FLAG_SINCE,
+    FLAG_UNTIL,
+    FLAG_GREP,
+    FLAG_STREAM,
     FLAG_FOR,
     FLAG_LOOKUP,
     FLAG_ID,
@@ -183,6 +186,8 @@ enum { ARGS_BAD = 1 };
 int args_parse(struct args *ret, int argc, char **argv, struct buf *why);
 
 bool args_has(const struct args *a, enum flag_id id);
+/* --since or --until on the wall clock; 0: not given. Their `number` is how long ago that is. */
+int64_t args_time_ms(const struct args *a, enum flag_id id);
 /* The values of a FLAG_LIST, which may have several with commas between; in mem. False: one is longer than `max`, or
  * there are more than `most`. */
 bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t most,

@@ -2,12 +2,16 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/exec.h"
 #include "cmd/kith/files.h"
+#include "cmd/kith/log_feed.h"
 #include "cmd/kith/logs.h"
 #include "cmd/kith/one_off.h"
 #include "cmd/kith/upload.h"
 #include "view/job_fields.h"
+#include "view/view_logs.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define START_TIMEOUT_MS 60000 /* until it has begun */
 #define NOT_STARTED      127
@@ -26,27 +30,53 @@ int kith_jobs(struct kith *k)
 struct run {
     struct bytes service;
     struct ulid_text id;
-    uint64_t next;      /* of its output */
+    struct log_feed output;
+    bool incomplete;    /* a part of its output is missing */
     kith_time until_us; /* for the start of a one-off container */
 };
+
+static void print_on_stderr(struct run *r, const struct log_record *record)
+{
+    struct buf text = {0};
+
+    if (record->gap) {
+        view_log_gap(&text, record);
+        (void)kith_failed_with("output_lost", "%s", buf_cstr(&text));
+        r->incomplete = true;
+    } else {
+        logs_put(&text, STDERR_FILENO, record->text);
+        (void)fwrite(text.data, 1, text.len, stderr);
+    }
+    buf_deinit(&text);
+}
 
 /* Prints what has been written since. False: there is no more for now. */
 static bool print_more(struct kith *k, struct run *r, int *ret_status)
 {
-    struct get_logs request = {.instance = bytes_str(r->id.s), .offset = r->next};
+    (void)log_feed_fetch(k, &r->output);
+    for (uint32_t i = 0; i < r->output.count && *ret_status == KITH_DONE; i++) {
+        const struct log_record *record = &r->output.records[i];
 
-    if (!r->next)
-        request.since_ms = 1; /* all of it */
-    struct ask a = ask_once(k, WIRE_GET_LOGS, &request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+        if (record->stream == LOG_STREAM_STDOUT || record->stream == LOG_STREAM_COMBINED)
+            logs_put(&k->out, STDOUT_FILENO, record->text);
+        else if ((*ret_status = kith_print(k)) == KITH_DONE)
+            print_on_stderr(r, record);
+    }
+    if (*ret_status == KITH_DONE)
+        *ret_status = kith_print(k);
+    return r->output.more && *ret_status == KITH_DONE;
+}
 
-    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_LOGS)
-        return false;
-    const struct logs *logs = a.answer;
-
-    r->next = logs->next;
-    logs_put(k, logs->data);
-    *ret_status = kith_print(k);
-    return logs->data.len > 0 && *ret_status == KITH_DONE;
+/* The run is over, so output that cannot be fetched now is missing. */
+static void print_rest(struct kith *k, struct run *r, int *ret_status)
+{
+    r->output.quiet = r->output.failed = false;
+    while (print_more(k, r, ret_status))
+        ;
+    if (r->output.failed)
+        (void)kith_failed_with(
+            "output_lost", "the rest of the output cannot be read: try `kith logs %s`", r->id.s);
+    r->incomplete |= r->output.failed;
 }
 
 /* As its peer knows it now; NULL: it does not yet. */
@@ -118,22 +148,24 @@ static int follow(struct kith *k, struct run *r)
     while (status == KITH_DONE) {
         arena_reset(&k->mem);
         const struct job_info *j = look(k, r);
-        bool over = j && is_over(j);
+        bool over = j && is_over(j), begun = j && j->started_ms;
         struct job_info last = over ? *j : (struct job_info){0};
         struct buf reason = {0};
 
         if (over)
             buf_append(&reason, last.reason.data, last.reason.len);
         while (print_more(k, r, &status))
-            arena_reset(&k->mem);
+            ;
+        if (over && status == KITH_DONE && r->output.failed && last.exit_status == 0)
+            print_rest(k, r, &status);
         last.reason = buf_bytes(&reason);
         if (over && status == KITH_DONE)
             status = end_as(&last);
-        else if (!(j && j->started_ms) && ask_now() >= until_us)
+        else if (!begun && ask_now() >= until_us)
             status = not_begun(r);
         buf_deinit(&reason);
         if (over)
-            return status;
+            return status == KITH_DONE && r->incomplete ? KITH_FAILED : status;
         ask_pause();
     }
     return status;
@@ -186,6 +218,7 @@ int kith_run(struct kith *k)
 
     if (begun) {
         r.id = ulid_text(&begun->id);
+        r.output = (struct log_feed){.instance = begun->id, .query.exact = true, .quiet = true};
         r.until_us = start_deadline(k);
         status = one_off ? exec_attach(k, r.id.s, await_container, &r) : KITH_DONE;
         if (status == KITH_DONE)
@@ -193,6 +226,7 @@ int kith_run(struct kith *k)
     }
     if (created)
         one_off_remove(k, r.service);
+    log_feed_deinit(&r.output);
     arena_deinit(&mem);
     return status;
 }

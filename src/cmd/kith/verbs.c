@@ -410,12 +410,15 @@ static const struct verb verbs[] = {
     {"events", "", 0, 0, F(FOLLOW) | F(LIMIT), "list the events that the responding host has seen",
      NULL, "kith events --follow", kith_events},
     {"logs", "[SERVICE[/SLOT]... | INSTANCE]", 0, ARGS_WORDS_MAX,
-     F(STACK) | F(FOLLOW) | F(LIMIT) | F(SINCE) | F(TAIL) | F(TIMESTAMPS),
+     F(STACK) | F(FOLLOW) | F(LIMIT) | F(SINCE) | F(UNTIL) | F(GREP) | F(STREAM) | F(ALL) |
+         F(TAIL) | F(TIMESTAMPS),
      "print the output of services or an instance",
-     "Without a name it shows all services of the stack of -p or of the working directory. With several\n"
-     "instances each line starts with the host and the slot, and -t orders the lines by time. --follow\n"
-     "includes instances that start later. INSTANCE is an id or a unique prefix of one. -n counts lines.\n"
-     "--since reaches as far as the output is retained, and may start a few seconds early.\n",
+     "Without a name it shows all services of the stack of -p or of the working directory. It prints the\n"
+     "last 16 KiB of each current instance, or with -n so many lines of each. --all, --since, --until and\n"
+     "--grep search all retained output, including that of former instances on any host. The lines of several\n"
+     "instances are ordered by time, and start with the host and the slot. --follow includes instances that\n"
+     "start later. -o json prints an object for each line. Missing output is reported on standard error.\n"
+     "INSTANCE is an id or a unique prefix of one. See docs/guides/operate/logs.md.\n",
      "kith logs -p shop web --follow", kith_logs},
     {"exec", "SERVICE[/SLOT] | INSTANCE -- PROGRAM [ARG...]", 2, ARGS_WORDS_MAX, F(STACK),
      "run a program in an instance",

@@ -229,9 +229,35 @@ static void commands(struct needs *n, const void *request)
         NEED_ALL(SEE, CLUSTER);
 }
 
+/* With a host, that host checks that the output is the named service's. An earlier release does not, but it serves only
+ * the instances that the cluster lists. */
 static void logs(struct needs *n, const void *request)
 {
-    NEED(READ, SERVICE, service_of(n, ((const struct get_logs *)request)->instance));
+    const struct get_logs *r = request;
+    struct bytes service = service_of(n, r->instance);
+    bool is_listed = !bytes_equal(service, r->instance);
+
+    if (ulid_is_zero(&r->node) || is_listed)
+        NEED(READ, SERVICE, service);
+    if (ulid_is_zero(&r->node))
+        return;
+    if (r->service.len)
+        NEED(READ, SERVICE, r->service);
+    else
+        NEED_ALL(READ, SERVICE);
+}
+
+static void stored_logs(struct needs *n, const void *request)
+{
+    struct bytes slot;
+    struct ulid instance;
+    struct bytes service = log_list_service(
+        &n->control->context, ((const struct list_logs *)request)->of, &slot, &instance);
+
+    if (service.len)
+        NEED(READ, SERVICE, service);
+    else
+        NEED_ALL(READ, SERVICE);
 }
 
 static void exec(struct needs *n, const void *request)
@@ -602,6 +628,7 @@ static const struct line lines[] = {
     BY(EXEC, exec),
     BY(CHECK_NOW, check_now),
     BY(GET_LOGS, logs),
+    BY(LIST_LOGS, stored_logs),
     BY(GET_WHY, why),
     BY(GET_HEALTH, health),
     BY(GET_HISTORY, history),

@@ -14,6 +14,7 @@
 #include "control/host/host_order.h"
 #include "control/host/lease.h"
 #include "control/host/lifecycle.h"
+#include "control/host/log_source.h"
 #include "control/host/mesh_use.h"
 #include "control/host/mounting.h"
 #include "control/host/preempting.h"
@@ -321,8 +322,10 @@ static void run_up(struct context *c, struct turn *t, struct local *i, kith_time
     case ROLLING_WAITS:
         break;
     }
-    if (i->phase == PHASE_UP)
-        rendering_settle(c, t, i, at_us);
+    if (i->phase != PHASE_UP)
+        return;
+    rendering_settle(c, t, i, at_us);
+    log_source_settle(c, t, i);
 }
 
 static void stop(struct locals *locals, struct context *c, struct turn *t, struct local *i,

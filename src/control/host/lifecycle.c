@@ -13,6 +13,7 @@
 #include "control/host/fencing.h"
 #include "control/host/fetching.h"
 #include "control/host/launch.h"
+#include "control/host/log_source.h"
 #include "control/host/mounting.h"
 #include "control/host/rebind.h"
 #include "control/host/rendering.h"
@@ -61,6 +62,7 @@ static void start(struct context *c, struct turn *t, struct local *i)
         return;
     }
     rendering_begin(c, i, &mem);
+    log_source_begin(c, i);
     data_dirs_want(c, i, &i->run);
     mounting_resolve(c, i);
     if (i->run.container.in_stack && !i->run_ms)

@@ -140,9 +140,10 @@ struct local {
         *spec; /* what its process was, or is to be, started from; in spec_mem */
     struct arena spec_mem;
     uint64_t values_hash;
-    uint64_t files_hash; /* of what its files name, as its host's shell was told; */
-    bool files_told;     /* false: not by this daemon */
-    uint64_t names_hash; /* likewise, of the private names in its /etc/hosts */
+    uint64_t files_hash;  /* of what its files name, as its host's shell was told; */
+    bool files_told;      /* false: not by this daemon */
+    uint64_t names_hash;  /* likewise, of the private names in its /etc/hosts */
+    uint64_t source_hash; /* likewise, of the label of its output (log_source.h) */
     uint64_t restart_stamp;
     struct ulid
         found_spec; /* the version that it had started with before this daemon; zero: none */

@@ -5,6 +5,8 @@
  */
 #include "control/requests/reads.h"
 
+struct catalog;
+
 #define LOGS_TAIL     16384u
 #define LOGS_READ_MAX 262144u
 
@@ -12,5 +14,12 @@
 void logs_get(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
               bool forwarded);
 void logs_read(struct reads *r, struct context *c, struct turn *t, const struct event_log_read *e);
+
+/* The present name of a service; `name` itself if there is none, because output outlives its service. */
+struct bytes logs_service_name(const struct catalog *c, struct bytes name);
+/* The service whose readers may read an output that this host stores. A renamed service takes its output along. Empty:
+ * it is unknown. */
+struct bytes logs_owner(const struct context *c, const struct ulid *instance,
+                        const struct ulid *service_id, struct bytes stored_name);
 
 #endif

@@ -16,8 +16,9 @@ struct context;
 struct read_wait {
     uint64_t number;      /* of the read, or the correlation of what was handed on */
     struct ulid instance; /* whose output is read here */
-    struct ulid node;     /* handed on to; zero: read here */
-    uint64_t route;       /* who asked */
+    char service[GET_LOGS_SERVICE_MAX + 1]; /* not empty: that output must be this service's */
+    struct ulid node;                       /* handed on to; zero: read here */
+    uint64_t route;                         /* who asked */
     uint64_t correlation;
     bool forwarded;        /* asked by another peer for its client */
     bool hides_output;     /* the client may not read what checks printed (common/check_text.h) */

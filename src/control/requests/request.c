@@ -112,6 +112,8 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
             ; /* and it was told so */
         else if (request.kind == WIRE_GET_LOGS)
             logs_get(&c->reads, &c->context, t, &inner, /* forwarded= */ true);
+        else if (request.kind == WIRE_LIST_LOGS)
+            log_list_ask(&c->log_lists, &c->reads, &c->context, t, &inner, /* forwarded= */ true);
         else if (request.kind == WIRE_EXEC)
             exec_ask(&c->reads, &c->context, t, &inner, /* forwarded= */ true);
         else if (request.kind == WIRE_GET_HISTORY)
@@ -527,6 +529,22 @@ static bool receive_storage(struct control *c, struct turn *t, const struct inco
     return true;
 }
 
+static bool receive_logs(struct control *c, struct turn *t, const struct incoming *in)
+{
+    switch (in->envelope->kind) {
+    case WIRE_GET_LOGS:
+        if (allowed(t, in, AUTHORITY_LOGS, (struct bytes){0}))
+            logs_get(&c->reads, &c->context, t, in, /* forwarded= */ false);
+        return true;
+    case WIRE_LIST_LOGS:
+        if (allowed(t, in, AUTHORITY_LOGS, (struct bytes){0}))
+            log_list_ask(&c->log_lists, &c->reads, &c->context, t, in, /* forwarded= */ false);
+        return true;
+    default:
+        return false;
+    }
+}
+
 bool request_receive(struct control *c, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
@@ -535,7 +553,7 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
         receive_bridges(c, t, in) || receive_realms(c, t, in) || receive_healing(c, t, in) ||
         receive_stacks(c, t, in) || receive_flags(c, t, in) || receive_graph(c, t, in) ||
         receive_votes(c, t, in) || receive_registry(c, t, in) || receive_storage(c, t, in) ||
-        receive_ingress(c, t, in) || receive_telemetry(c, t, in))
+        receive_ingress(c, t, in) || receive_telemetry(c, t, in) || receive_logs(c, t, in))
         return true;
     switch (kind) {
     case WIRE_GET_BUS:
@@ -572,10 +590,6 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
         if (allowed(t, in, AUTHORITY_BACKUP, (struct bytes){0}))
             backup_receive(&c->backups, t, in);
         return true;
-    case WIRE_GET_LOGS:
-        if (allowed(t, in, AUTHORITY_LOGS, (struct bytes){0}))
-            logs_get(&c->reads, &c->context, t, in, /* forwarded= */ false);
-        return true;
     case WIRE_EXEC:
         if (allowed(t, in, AUTHORITY_APPLY, (struct bytes){0}))
             exec_ask(&c->reads, &c->context, t, in, /* forwarded= */ false);
@@ -600,7 +614,8 @@ bool request_receive(struct control *c, struct turn *t, const struct incoming *i
         return true;
     case WIRE_FORWARDED:
         if (!forwarding_receive(&c->store, t, in) && !check_now_forwarded(&c->check_asks, t, in) &&
-            !why_output_forwarded(&c->why_waits, t, in))
+            !why_output_forwarded(&c->why_waits, t, in) &&
+            !log_list_forwarded(&c->log_lists, &c->context, in))
             reads_forwarded(&c->reads, t, in);
         return true;
     default:

@@ -10,7 +10,7 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "runtime/outlog.h"
+#include "runtime/outlog_reader.h"
 #include "runtime/rundir.h"
 #include "store/identity.h"
 
@@ -393,12 +393,13 @@ enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
 static void read_problem(struct proxy *p)
 {
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], why[512] = "HAProxy did not start";
-    struct outlog_from from = {.tail_bytes = SAYS_BYTES};
+    struct outlog_reader reader;
     struct buf text = {0};
-    uint64_t at, next;
     if (rundir_path(run, p->folder, "run", NULL) &&
         rundir_path(dir, run, ulid_text(&p->instance).s, NULL) &&
-        outlog_read(dir, &from, &text, &at, &next) == 0) {
+        outlog_reader_open(&reader, dir)) {
+        (void)outlog_reader_bytes(&reader, outlog_reader_tail(&reader, SAYS_BYTES), &text);
+        outlog_reader_close(&reader);
         const char *last = buf_cstr(&text), *later;
         while ((later = strstr(last + 1, "Reloading HAProxy")) != NULL)
             last = later;

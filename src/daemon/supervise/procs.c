@@ -2,13 +2,13 @@
 
 #include "base/mem.h"
 #include "daemon/actor_message.h"
+#include "daemon/logs/log_retention.h"
 #include "daemon/supervise/spawn.h"
 #include "daemon/user_ids.h"
 #include "daemon/zoneinfo.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "runtime/confine.h"
-#include "runtime/outlog.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
 #include "runtime/runfiles.h"
@@ -32,6 +32,7 @@ struct procs *procs_new(const struct procs_config *c)
     p->open_files = c->open_files;
     p->image_bytes = c->image_bytes;
     p->run = mem_str(rundir_path(run, c->data, "run", NULL) ? run : c->data);
+    p->sweep_us = clock_now_us() + PROCS_SWEEP_US;
     pollset_init(&p->set);
     return p;
 }
@@ -95,7 +96,7 @@ void procs_watch(struct procs *p, const struct ulid *id, const char *dir,
         pollset_add_fd(&p->set, &i->report_item, report_fd, /* tell= */ NULL, /* arg= */ NULL);
 }
 
-bool procs_dir(const struct procs *p, const struct ulid *id, char out[RUNDIR_PATH_MAX])
+static bool procs_dir(const struct procs *p, const struct ulid *id, char out[RUNDIR_PATH_MAX])
 {
     return rundir_path(out, p->run, ulid_text(id).s, NULL);
 }
@@ -156,8 +157,6 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
         ret->ids = user_ids(mem, ret->user);
     ret->ports = e->ports;
     ret->ports_n = e->ports_n;
-    ret->log_file_bytes = OUTLOG_FILE_BYTES;
-    ret->log_files = OUTLOG_FILES;
     ret->stop = e->stop;
     ret->limits = e->limits;
     ret->lease_us = e->lease_us;
@@ -200,6 +199,7 @@ static const char *launch(struct procs *p, const struct effect_start *e,
         return wrong;
     }
     *ret_by_host = true;
+    (void)procs_put_source(dir, &e->source);
     struct buf out = {0};
     run_intent_encode(&out, intent);
     int rc = rundir_write(dir, "intent", buf_bytes(&out), /* sync= */ true);
@@ -369,7 +369,6 @@ static void kill_overdue(struct procs *p, kith_time now_us)
     }
 }
 
-/* Keeps the output of the last few that ended; ULIDs sort by age. */
 static void clean(struct procs *p, const struct ulid *id)
 {
     char dir[RUNDIR_PATH_MAX];
@@ -377,20 +376,17 @@ static void clean(struct procs *p, const struct ulid *id)
         return;
     rundir_clean(dir);
     runsecrets_remove(id); /* where kith-run was killed */
-    struct dirent **names;
-    int count = scandir(p->run, &names, NULL, alphasort), kept = 0;
-    for (int i = count - 1; i >= 0; i--) {
-        char path[RUNDIR_PATH_MAX], intent[RUNDIR_PATH_MAX];
-        struct stat st;
-        bool ended = names[i]->d_name[0] != '.' &&
-                     rundir_path(path, p->run, names[i]->d_name, NULL) &&
-                     rundir_path(intent, path, "intent", NULL) && stat(intent, &st) < 0;
-        if (ended && ++kept > PROCS_LOGS_KEPT)
-            rundir_remove(path);
-        free(names[i]);
-    }
-    if (count >= 0)
-        free(names);
+    p->sweep_us = kith_time_min(p->sweep_us, clock_now_us() + PROCS_SWEEP_US);
+}
+
+/* The wall clock may be set meanwhile, so it waits for an hour at most. */
+static void sweep(struct procs *p)
+{
+    int64_t wall_ms = clock_wall_us() / KITH_MS, due_ms = log_retention_sweep(p->run, wall_ms);
+    kith_time left_us = kith_time_min(due_ms - wall_ms, KITH_HOUR / KITH_MS) * KITH_MS;
+    p->sweep_us = due_ms == INT64_MAX
+                      ? KITH_NEVER
+                      : clock_now_us() + (left_us > PROCS_SWEEP_US ? left_us : PROCS_SWEEP_US);
 }
 
 /* ---- the actor ---- */
@@ -425,8 +421,8 @@ static void on_job(struct procs *p, const struct effect *e)
     case EFFECT_READ_ZONE:
         mail_send(p->pipe, zoneinfo_read(e->read_zone));
         break;
-    case EFFECT_READ_LOG:
-        procs_read_log(p, &e->read_log);
+    case EFFECT_LOG_SOURCE:
+        procs_renew_source(p, &e->log_source);
         break;
     case EFFECT_EXEC:
         if (p->execs == NULL)
@@ -453,6 +449,7 @@ static void take_jobs(struct procs *p, bool *ret_end)
 static kith_time deadline(const struct procs *p)
 {
     kith_time until_us = p->execs != NULL ? execs_deadline(p->execs) : KITH_NEVER;
+    until_us = kith_time_min(until_us, p->sweep_us);
     struct instance *i;
     TREE_FOREACH (i, instance_tree, (struct instance_tree *)&p->instances) {
         if (i->runner.pidfd < 0)
@@ -479,6 +476,8 @@ static void turn(struct procs *p, bool *ret_end)
     if (p->execs != NULL)
         execs_time(p->execs, clock_now_us());
     take_jobs(p, ret_end);
+    if (clock_now_us() >= p->sweep_us)
+        sweep(p);
 }
 
 static void actor(zsock_t *pipe, void *arg)

@@ -2,14 +2,14 @@
 #define KITH_SHELL_PROCS_H
 /*
  * The actor for the processes of this host's instances. It starts kith-run for each, watches it by a pidfd, forwards
- * signals, reads output, tests ports, and adopts running instances after a restart of kithd.
+ * signals, removes expired output, tests ports, and adopts running instances after a restart of kithd.
  *
  * An instance is identified by boot id, pid, start time and instance ULID, and its directory is locked while its
  * kith-run lives. So a process id that has been reused is never adopted and never signalled. rundir.h describes the
  * files.
  *
- * Takes jobs (actor_message.h): EFFECT_START, _SIGNAL, _CLEAN, _CLAIM, _READ_LOG, _READ_ZONE, _EXEC. Sends reports:
- * EVENT_STARTED, _EXITED, _CLAIMED, _LOG_READ, _ZONE_READ, _EXEC_SAID.
+ * Takes jobs (actor_message.h): EFFECT_START, _SIGNAL, _CLEAN, _CLAIM, _LOG_SOURCE, _READ_ZONE, _EXEC. Sends reports:
+ * EVENT_STARTED, _EXITED, _CLAIMED, _ZONE_READ, _EXEC_SAID.
  */
 #include "base/arena.h"
 #include "wire/effect.h"
@@ -18,7 +18,7 @@
 
 #define PROCS_KILL_WAIT_US (5 * KITH_SEC) /* after "kill all", kith-run itself is killed */
 #define PROCS_ADOPT_MS     5000           /* a kith-run that was just starting gets so long */
-#define PROCS_LOGS_KEPT    64             /* directories of ended instances, for their output */
+#define PROCS_SWEEP_US     (5 * KITH_SEC) /* between two passes of daemon/logs/log_retention.h */
 
 struct procs_config {
     const char *data;         /* DATA: run/ and data/ are made in it */

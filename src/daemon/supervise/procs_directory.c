@@ -7,7 +7,9 @@
 #include "runtime/runfiles.h"
 #include "runtime/storage_layout.h"
 
+#include <errno.h>
 #include <signal.h>
+#include <string.h>
 
 void procs_renew_files(struct procs *p, const struct effect_files *e)
 {
@@ -24,6 +26,31 @@ void procs_renew_files(struct procs *p, const struct effect_files *e)
         log_line(LOG_WARN_, "instance %s keeps its previous files: %s", ulid_text(&e->instance).s,
                  why);
     else if (changed)
+        process_signal(&i->runner, SIGRTMIN, RUNFILES_NEWS);
+    arena_deinit(&mem);
+}
+
+bool procs_put_source(const char *dir, const struct run_source *source)
+{
+    struct arena mem = {0};
+    struct buf out = {0};
+    run_source_encode(&out, source);
+    bool changed =
+        source->service.len > 0 && !bytes_equal(rundir_read(dir, "source", &mem), buf_bytes(&out));
+    if (changed && rundir_write(dir, "source", buf_bytes(&out), /* sync= */ false) != 0)
+        log_line(LOG_WARN_, "cannot write %s/source: %s", dir, strerror(errno));
+    buf_deinit(&out);
+    arena_deinit(&mem);
+    return changed;
+}
+
+void procs_renew_source(struct procs *p, const struct effect_log_source *e)
+{
+    struct instance *i = procs_instance(p, &e->instance);
+    struct arena mem = {0};
+    struct run_intent intent;
+    if (i != NULL && procs_put_source(i->dir, &e->source) && rundir_intent(i->dir, &intent, &mem) &&
+        intent.log_files == 0)
         process_signal(&i->runner, SIGRTMIN, RUNFILES_NEWS);
     arena_deinit(&mem);
 }

@@ -44,19 +44,20 @@ struct procs {
     struct execs *execs; /* NULL: nobody has wanted one */
     struct sizes *sizes; /* likewise */
     struct discards discards;
+    kith_time sweep_us; /* when the retention of former instances is due */
 };
 
 struct instance *procs_instance(struct procs *p, const struct ulid *id); /* NULL: it does not run */
 
-/* Its run folder; false: the path is too long. */
-bool procs_dir(const struct procs *p, const struct ulid *id, char out[RUNDIR_PATH_MAX]);
 
-/* Which of the ports are taken, and what an instance has printed (procs_questions.c). */
+/* Which of the ports are taken (procs_questions.c). */
 void procs_claim(struct procs *p, const struct effect_claim *e);
-void procs_read_log(struct procs *p, const struct effect_read_log *e);
 
 /* What an instance is to find in its files by now may be what it has. */
 void procs_renew_files(struct procs *p, const struct effect_files *e);
+/* Writes the file `source`, unless it is up to date. True: it has changed. */
+bool procs_put_source(const char *dir, const struct run_source *source);
+void procs_renew_source(struct procs *p, const struct effect_log_source *e);
 /* What it has written: in its data folder, and of a container in its own files. The id may also be a volume's. */
 void procs_measure(struct procs *p, const struct effect_size *e);
 

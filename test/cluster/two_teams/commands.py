@@ -40,6 +40,25 @@ def commands_on_b(teams):
     expect("a clone of B's volume: %s" % body, status, 403)
 
 
+def logs_stay_with_their_team(teams):
+    """A reads the output of its own removed service. It finds none of B's, by whichever name it asks."""
+    for team in "ab":
+        script = "echo SAID-BY-%s; exec sleep 1000" % team
+        teams.applies(None, {"service": team + "-past", "run": {"exec": ["/bin/sh", "-c", script]}, **QUICK})
+        wait("its output", lambda team=team: "SAID" in teams.kith(None, "logs", team + "-past")[1], 60)
+    theirs = json.loads(teams.must(None, "-o", "json", "instances", "b-past"))[0]
+    for removed in (False, True):
+        if removed:
+            teams.must(None, "rm", "a-past", "b-past", "--wait")
+        expect("A's own output", "SAID-BY-a" in teams.must("a", "logs", "a-past", "--all"), True)
+        for word in ("b-past", "b-past/0", theirs["id"]):
+            status, output = teams.kith("a", "logs", word, "--all")
+            expect("`kith logs %s`: %s" % (word, output), (status != 0, "SAID" in output), (True, False))
+        for path in ("b-past/logs", *("%s-past/logs/%s?node=%s" % (team, theirs["id"], theirs["node"]) for team in "ab")):
+            status, body = teams.request("GET", "/services/" + path, None)
+            expect("%s: %s" % (path, body), (status in (403, 404), "SAID" in str(body)), (True, False))
+
+
 def backups_stay_with_their_team(teams):
     """A neither sees nor restores B's backups, also not into a service of its own that has the same target."""
     target = pathlib.Path(teams.cluster.folder, "backups")
@@ -199,4 +218,4 @@ def artifacts_reach_no_local_port(teams):
 
 STEPS = [commands_on_b, artifacts_reach_no_local_port, forward_reaches_only_own_ports, other_ways_in, a_tag_never_becomes_a_service_of_b,
          needs_do_not_hold_b, names_move_and_are_shared_within_a_team, wildcards_and_certificates_stay_with_their_team,
-         backups_stay_with_their_team]
+         logs_stay_with_their_team, backups_stay_with_their_team]

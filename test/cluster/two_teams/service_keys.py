@@ -141,6 +141,7 @@ for key in ("in_stack", "attached"):
 # ---- programs that A may run ----
 
 accepted("service_spec: argv", "plain", run={"exec": ["/bin/sh", "-c", peek("argv")[2] + "; exec sleep 1000"]})
+accepted("service_spec: logs; logs_spec: size_bytes age_us local", "plain", logs={"size": "1MiB", "age": DAY, "ship": False})
 accepted("service_spec: before_start before_stop; hook_spec: argv timeout_ms", "plain",
          before_start={"exec": peek("start"), "timeout": DAY}, before_stop={"exec": peek("stop"), "timeout": DAY})
 accepted("service_spec: check startup liveness; check_spec: kind argv every_ms timeout_ms fail pass", "plain",

@@ -199,6 +199,26 @@ static void ports_are_merged_and_remapped(void **state)
            "matches no");
 }
 
+static void logging_options_set_the_retention(void **state)
+{
+    (void)state;
+    const struct service_spec *s =
+        plain("services:\n"
+              "  a: {image: a, logging: {options: {max-size: 10m, max-file: '3', tag: x}}}\n"
+              "  b: {image: a, logging: {driver: local, options: {max-size: 1.5g}}}\n"
+              "  c: {image: a, logging: {driver: none}}\n"
+              "  d: {image: a, logging: {options: {max-size: 1k}}, x-kith: {logs: {age: 7d}}}\n");
+
+    assert_int_equal(s[0].logs.size_bytes, 30000000);
+    assert_int_equal(s[1].logs.size_bytes, 7500000000);
+    assert_true(s[2].logs.local && !s[2].logs.size_bytes && !s[0].logs.local);
+    assert_true(s[3].logs.size_bytes == 65536 && s[3].logs.age_us == 7 * 24 * KITH_HOUR);
+    refuse("services: {a: {image: a, logging: {options: {max-size: big}}}}",
+           (struct translate_options){0}, "max-size must be a size");
+    refuse("services: {a: {image: a, logging: {options: {max-file: 0}}}}",
+           (struct translate_options){0}, "max-file must be a number");
+}
+
 static void restart_policies_are_dockers(void **state)
 {
     (void)state;
@@ -462,6 +482,7 @@ int main(void)
         cmocka_unit_test(the_image_gives_defaults),
         cmocka_unit_test(ports_are_merged_and_remapped),
         cmocka_unit_test(an_ingress_name_implies_the_mesh),
+        cmocka_unit_test(logging_options_set_the_retention),
         cmocka_unit_test(restart_policies_are_dockers),
         cmocka_unit_test(refusals_name_the_key_and_can_be_ignored),
         cmocka_unit_test(every_scalar_key_changes_the_service_or_is_reported),

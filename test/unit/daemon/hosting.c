@@ -1,4 +1,5 @@
 #include "hosting.h"
+#include "daemon/logs/log_actor.h"
 
 #include "test.h"
 
@@ -120,10 +121,8 @@ int64_t await_exit(struct host *h, unsigned n)
 
 struct report *read_output(struct host *h, unsigned n)
 {
-    struct effect e = {.kind = EFFECT_READ_LOG,
-                       .read_log = {.request = 5, .instance = instance_id(n)}};
-    host_ask(h, &e);
-    return host_await(h, EVENT_LOG_READ);
+    return log_actor_answer(h->data,
+                            &(struct effect_read_log){.request = 5, .instance = instance_id(n)});
 }
 
 bool has_output(struct host *h, unsigned n, const char *text)

@@ -8,6 +8,8 @@ unit_modules = [
     'system_down',
     'text_pages',
     'writer',
+    'logs/log_retention',
+    'logs/log_search',
     'mesh/ingress_certs',
     'mesh/proxy_socket',
     'metrics/bus_sample',
@@ -25,7 +27,6 @@ unit_modules = [
     'net/transport',
     'probe/checks',
     'probe/open_requests',
-    'supervise/log_times',
     'supervise/procs',
     'supervise/procs_end',
     'supervise/procs_files',
@@ -40,5 +41,5 @@ unit_modules = [
     'transfer/program',
     'transfer/stream_set',
 ]
-unit_sources = files('hosting.c', 'rig.c')
+unit_sources = files('hosting.c', 'rig.c', 'stored_output.c')
 unit_deps = [declare_dependency(compile_args: '-DKITH_RUN="@0@"'.format(exe_kith_run.full_path()))]

@@ -10,6 +10,11 @@ const COLOURS = /\u001b\[[0-9;?]*[A-Za-z]/g;
 /** @type {Map<string, Log>} */
 const logs = new Map();
 
+/** @param {string} text */
+export function withoutColours(text) {
+    return text.replace(COLOURS, "");
+}
+
 /** @param {string} id @param {Log} log */
 async function follow(id, log) {
     log.runs = true;
@@ -17,9 +22,10 @@ async function follow(id, log) {
         try {
             const more = await get(`/instances/${id}/logs?${log.next < 0 ? `tail=${KEPT}` : `offset=${log.next}`}`);
             const changed = more.text.length > 0 || log.next < 0 || log.error;
+            const gap = log.next > 0 && more.offset > log.next ? `\n[${more.offset - log.next} bytes of output are missing]\n` : "";
             log.next = more.next;
             log.error = null;
-            log.text = (log.text + more.text.replace(COLOURS, "")).slice(-KEPT);
+            log.text = (log.text + gap + withoutColours(more.text)).slice(-KEPT);
             if (changed)
                 draw();
         } catch (error) {

@@ -15,6 +15,7 @@ const ICONS = {
     hosts: "M5 4h14v16H5zM9 8h6M9 12h6M12 16h.01",
     changes: "M12 7v5l3 2M12 3a9 9 0 1 0 9 9M21 4v4h-4",
     alerts: "M6 16v-5a6 6 0 0 1 12 0v5l2 2H4zM10 21h4",
+    logs: "M5 6h14M5 10h10M5 14h14M5 18h7",
     graph: "M5 5h5v5H5zM14 14h5v5h-5zM10 7.500h3a3 3 0 0 1 3 3V14",
     keys: "M14 10a4 4 0 1 1-1.500-3.100M12 11l8 8M17 16l2-2",
     earnings: "M3 7h18v10H3zM12 10a2 2 0 1 1 0 4 2 2 0 0 1 0-4M6.500 12h.01M17.500 12h.01",

@@ -302,7 +302,7 @@ export function page([name], query) {
         content: [
             head, alarm,
             h("p", {class: "facts"}, s.job ? ["runs ", said(s.job.when), " · ", nextRun(s.job)] : s.every_host ? "one on each host" : `${s.healthy} of ${s.count} healthy`,
-                uses.length ? [" · needs ", uses] : null, used.length ? [" · needed by ", used] : null,
+                " · ", link(`logs?services=${encodeURIComponent(name)}`, "Search its logs"), uses.length ? [" · needs ", uses] : null, used.length ? [" · needed by ", used] : null,
                 s.job || !allowed("write", "service:" + name) ? null : [" · ", button("Run its checks now", () => void checkNow(`/services/${encodeURIComponent(name)}`), {class: "plain"})]),
             s.job ? runs(name, query) : instances.data ? running(instances.data, query) : missing(instances, openSignIn),
             why(name, !s.job && tone !== "good" && tone !== "off"),

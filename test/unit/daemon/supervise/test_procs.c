@@ -6,7 +6,7 @@
 #include "os/clock.h"
 #include "os/procfs.h"
 #include "rig.h"
-#include "runtime/outlog.h"
+#include "runtime/outlog_reader.h"
 #include "runtime/rundir.h"
 #include <signal.h>
 #include <stdio.h>
@@ -25,11 +25,13 @@ static void a_process_tells_its_exit_status_and_its_output_stays(void **state)
     host_init(&h);
     start_script(&h, 1, "echo hello; echo there >&2; pwd; exit 7");
     assert_int_equal(await_exit(&h, 1), 7);
-    await_output(&h, 1, "hello\nthere\n");
+    await_output(&h, 1, "hello\n");
+    await_output(&h, 1, "there\n"); /* another pipe, so in any order */
     await_output(&h, 1, "/data/api/0\n");
     struct effect clean = {.kind = EFFECT_CLEAN, .clean = instance_id(1)};
     host_ask(&h, &clean);
-    await_output(&h, 1, "hello\nthere\n");
+    await_output(&h, 1, "hello\n");
+    await_output(&h, 1, "there\n");
     host_deinit(&h);
 }
 
@@ -257,14 +259,13 @@ static void there_is_output_as_soon_as_it_is_said_to_run(void **state)
     struct host h;
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
     struct ulid id = instance_id(1);
-    struct buf out = {0};
-    uint64_t offset, next;
+    struct outlog_reader reader;
     host_init(&h);
     start_script(&h, 1, "sleep 0.3");
     rundir_path(run, h.data, "run", NULL);
     rundir_path(dir, run, ulid_text(&id).s, NULL);
-    assert_int_equal(outlog_read(dir, &(struct outlog_from){0}, &out, &offset, &next), 0);
-    buf_deinit(&out);
+    assert_true(outlog_reader_open(&reader, dir));
+    outlog_reader_close(&reader);
     await_exit(&h, 1);
     host_deinit(&h);
 }

@@ -1,0 +1,168 @@
+/* Kith's own API: the output of instances. */
+#include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "os/clock.h"
+#include "view/rfc3339.h"
+#include "view/view_logs.h"
+#include "wire/text.h"
+
+/* ---- as text ---- */
+
+static void show_log(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct logs logs;
+    struct wire_error err;
+
+    (void)kind;
+    if (logs_decode(&logs, payload, &x->mem, &err)) {
+        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        return;
+    }
+    x->unsettled = logs.data.len == 0; /* more of it is waited for */
+    if (target_flag(&x->target, "raw")) {
+        answer_text(x, "application/octet-stream", "");
+        buf_append(&x->answer.body, logs.data.data, logs.data.len);
+        return;
+    }
+    /* One byte that is no text becomes three. */
+    struct bytes text = wire_text_make(&x->mem, logs.data, 3 * logs.data.len);
+
+    native_answer(
+        x, 200,
+        json_pack("{s:s, s:I, s:I, s:o}", "instance", ulid_text(&logs.instance).s, "offset",
+                  (json_int_t)logs.offset, "next", (json_int_t)logs.next, "text",
+                  text.len ? json_stringn((const char *)text.data, text.len) : json_string("")));
+}
+
+void native_logs(struct exchange *x)
+{
+    struct get_logs request = {.instance = x->match.args[0]};
+    uint64_t tail = 0;
+
+    if (!native_number(x, "offset", UINT64_MAX, &request.offset) ||
+        !native_number(x, "tail", UINT32_MAX, &tail))
+        return;
+    request.tail_bytes = (uint32_t)tail;
+    request.timestamps = target_flag(&x->target, "timestamps");
+    native_ask(x, WIRE_GET_LOGS, &request, show_log);
+}
+
+/* ---- the outputs of a service ---- */
+
+static json_t *json_of_text(struct bytes text)
+{
+    return json_stringn(text.len ? (const char *)text.data : "", text.len);
+}
+
+static json_t *json_of_info(const struct log_info *i)
+{
+    return json_pack("{s:s, s:o, s:o, s:s, s:o, s:s, s:s, s:I, s:b}", "instance",
+                     ulid_text(&i->instance).s, "service", json_of_text(i->service), "slot",
+                     json_of_text(i->slot), "node", ulid_text(&i->node).s, "node_name",
+                     json_of_text(i->node_name), "first", rfc3339_text(i->first_ms).s, "last",
+                     rfc3339_text(i->last_ms).s, "bytes", (json_int_t)i->bytes, "running",
+                     i->running);
+}
+
+static void show_stored(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct log_list list;
+    struct wire_error err;
+
+    (void)kind;
+    if (log_list_decode(&list, payload, &x->mem, &err)) {
+        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+        return;
+    }
+    json_t *logs = json_array(), *missing = json_array();
+
+    for (uint32_t i = 0; i < list.logs_n; i++)
+        json_array_append_new(logs, json_of_info(&list.logs[i]));
+    for (uint32_t i = 0; i < list.missing_n; i++)
+        json_array_append_new(missing, json_pack("{s:o, s:o}", "node_name",
+                                                 json_of_text(list.missing[i].key), "reason",
+                                                 json_of_text(list.missing[i].value)));
+    native_answer(x, 200,
+                  json_pack("{s:o, s:I, s:o, s:I}", "logs", logs, "omitted",
+                            (json_int_t)list.omitted, "missing", missing, "missing_hosts",
+                            (json_int_t)list.missing_hosts));
+}
+
+void native_stored_logs(struct exchange *x)
+{
+    native_ask(x, WIRE_LIST_LOGS, &(struct list_logs){x->match.args[0]}, show_stored);
+}
+
+/* ---- as lines ---- */
+
+static void show_lines(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct logs logs;
+    struct wire_error err;
+
+    (void)kind;
+    if (logs_decode(&logs, payload, &x->mem, &err) || !logs.page) {
+        answer_error(x, 501, "not_supported",
+                     "its host runs a release that cannot search output: upgrade it");
+        return;
+    }
+    json_t *lines = json_array();
+
+    for (uint32_t i = 0; i < logs.page->records_n; i++)
+        json_array_append_new(lines, view_log_json(&logs.page->records[i]));
+    x->unsettled = logs.page->records_n == 0 && !logs.page->more;
+    native_answer(x, 200,
+                  json_pack("{s:s, s:I, s:I, s:b, s:o}", "instance", ulid_text(&logs.instance).s,
+                            "offset", (json_int_t)logs.offset, "next", (json_int_t)logs.next,
+                            "more", logs.page->more, "lines", lines));
+}
+
+static bool read_time(struct exchange *x, const char *name, int64_t *ret_ms)
+{
+    struct bytes text = target_get(&x->target, name);
+    kith_time age_us;
+
+    if (!text.len)
+        return true;
+    if (read_duration(text, &age_us) == 0)
+        *ret_ms = (clock_wall_us() - age_us) / KITH_MS;
+    else if (!rfc3339_read(arena_str(&x->mem, text), ret_ms))
+        *ret_ms = 0;
+    if (*ret_ms <= 0)
+        answer_error(x, 400, "bad_request",
+                     "%s: expected a time in RFC 3339, or an age such as 10m", name);
+    return *ret_ms > 0;
+}
+
+static bool read_choices(struct exchange *x, struct get_logs *request, struct log_query *query)
+{
+    struct bytes node = target_get(&x->target, "node"), stream = target_get(&x->target, "stream");
+
+    query->stream = bytes_equal_str(stream, "stdout")   ? LOG_STREAM_STDOUT
+                    : bytes_equal_str(stream, "stderr") ? LOG_STREAM_STDERR
+                                                        : LOG_STREAM_COMBINED;
+    if (stream.len && !query->stream)
+        answer_error(x, 400, "bad_request", "stream: expected stdout or stderr");
+    else if (node.len && ulid_parse(&request->node, node) != 0)
+        answer_error(x, 400, "bad_request", "node: expected the id of a host");
+    else
+        return true;
+    return false;
+}
+
+void native_log_lines(struct exchange *x)
+{
+    struct log_query query = {.grep = target_get(&x->target, "grep"),
+                              .whole = target_flag(&x->target, "whole")};
+    struct get_logs request = {
+        .service = x->match.args[0], .instance = x->match.args[1], .query = &query};
+    uint64_t last = 0;
+
+    if (!native_number(x, "offset", UINT64_MAX, &request.offset) ||
+        !native_number(x, "last", UINT32_MAX, &last) || !read_time(x, "since", &request.since_ms) ||
+        !read_time(x, "until", &query.until_ms) || !read_choices(x, &request, &query))
+        return;
+    query.last = (uint32_t)last;
+    query.exact = !request.since_ms; /* an offset other than 0 is always exact */
+    native_ask(x, WIRE_GET_LOGS, &request, show_lines);
+}

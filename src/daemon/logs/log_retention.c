@@ -1,0 +1,168 @@
+#include "daemon/logs/log_retention.h"
+
+#include "daemon/logs/log_inventory.h"
+#include "runtime/outlog.h"
+#include "runtime/rundir.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+
+struct former {
+    struct stored_log log;
+    int64_t exited_ms;
+    bool last_of_slot, removed;
+};
+
+struct allowance {
+    uint32_t count;
+    uint64_t bytes;
+};
+
+static int by_recency(const void *a, const void *b)
+{
+    const struct former *x = a, *y = b;
+
+    if (x->exited_ms != y->exited_ms)
+        return x->exited_ms < y->exited_ms ? 1 : -1;
+    return ulid_compare(&y->log.instance, &x->log.instance);
+}
+
+static int by_service(const void *a, const void *b)
+{
+    const struct former *x = a, *y = b;
+    int order = bytes_compare(x->log.source.service, y->log.source.service);
+
+    return order ? order : by_recency(a, b);
+}
+
+static int by_slot(const void *a, const void *b)
+{
+    const struct former *x = a, *y = b;
+    int order = bytes_compare(x->log.source.slot, y->log.source.slot);
+
+    return order ? order : by_service(a, b);
+}
+
+static void remove_former(struct former *f)
+{
+    rundir_remove(f->log.dir);
+    f->removed = true;
+}
+
+static void trim_former(struct former *f, uint64_t max_bytes, int64_t oldest_ms)
+{
+    if (outlog_trim(f->log.dir, max_bytes, oldest_ms) == 0)
+        return;
+    f->log.bytes = f->log.disk_bytes = 0;
+    (void)log_inventory_measure(&f->log);
+}
+
+/* Returns when more of it expires. */
+static int64_t expire_former(struct former *f, int64_t wall_ms)
+{
+    int64_t age_ms = f->log.source.logs.age_us / 1000;
+    int64_t gone_ms = age_ms ? f->log.last_ms + age_ms : f->exited_ms + LOG_FORMER_AGE_MS;
+
+    if (!f->log.source.service.len)
+        return INT64_MAX;
+    if (wall_ms > gone_ms) {
+        remove_former(f);
+        return INT64_MAX;
+    }
+    if (age_ms && wall_ms > f->log.oldest_end_ms + age_ms)
+        trim_former(f, UINT64_MAX, wall_ms - age_ms);
+    return (age_ms ? f->log.oldest_end_ms + age_ms : gone_ms) + 1;
+}
+
+/* What does not fit uses up the allowance, so that nothing older is kept in its place. */
+static void charge(struct allowance *left, struct former *f, bool by_size)
+{
+    if (f->removed)
+        return;
+    bool exceeds = by_size && f->log.disk_bytes > left->bytes;
+
+    if (exceeds && left->bytes > 0)
+        trim_former(f, left->bytes, INT64_MIN);
+    if (left->count == 0 || (by_size && f->log.disk_bytes > left->bytes))
+        remove_former(f);
+    else
+        left->count--;
+    if (by_size && (exceeds || !f->removed))
+        left->bytes = exceeds ? 0 : left->bytes - f->log.disk_bytes;
+}
+
+static bool same_service(const struct former *a, const struct former *b)
+{
+    return bytes_equal(a->log.source.service, b->log.source.service);
+}
+
+static void limit_services(struct former *all, size_t count)
+{
+    struct allowance left = {0};
+
+    qsort(all, count, sizeof(*all), by_slot);
+    for (size_t i = 0; i < count; i++)
+        all[i].last_of_slot = i == 0 || !same_service(&all[i - 1], &all[i]) ||
+                              !bytes_equal(all[i - 1].log.source.slot, all[i].log.source.slot);
+    qsort(all, count, sizeof(*all), by_service);
+    for (size_t i = 0; i < count; i++) {
+        const struct run_source *source = &all[i].log.source;
+        bool named = source->service.len > 0;
+
+        if (i == 0 || !same_service(&all[i - 1], &all[i]))
+            left = (struct allowance){named ? LOG_FORMER_OF_SERVICE : LOG_FORMER_UNNAMED,
+                                      source->logs.size_bytes ? source->logs.size_bytes
+                                                              : OUTLOG_SIZE_DEFAULT};
+        if (!named || !all[i].last_of_slot)
+            charge(&left, &all[i], /* by_size= */ named);
+    }
+}
+
+static void limit_host(struct former *all, size_t count)
+{
+    struct allowance left = {LOG_FORMER_OF_HOST, LOG_FORMER_BYTES};
+
+    qsort(all, count, sizeof(*all), by_recency);
+    for (size_t i = 0; i < count; i++)
+        charge(&left, &all[i], /* by_size= */ all[i].log.source.logs.size_bytes == 0);
+}
+
+/* A silent instance may have run long after its last output. */
+static int64_t exit_time_ms(const struct stored_log *log)
+{
+    char path[RUNDIR_PATH_MAX];
+    struct stat st;
+
+    if (!rundir_path(path, log->dir, "lock", NULL) || stat(path, &st) != 0)
+        return log->last_ms;
+    int64_t touched_ms = st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000;
+
+    return touched_ms > log->last_ms ? touched_ms : log->last_ms;
+}
+
+int64_t log_retention_sweep(const char *run, int64_t wall_ms)
+{
+    struct arena mem = {0};
+    struct stored_logs stored = log_inventory_list(run, &mem);
+    struct former *all = arena_array(&mem, stored.count + 1, sizeof(*all));
+    int64_t next_ms = INT64_MAX;
+    size_t count = 0;
+
+    for (size_t i = 0; i < stored.count; i++) {
+        struct former f = {.log = stored.items[i]};
+
+        if (f.log.running)
+            continue;
+        (void)log_inventory_measure(&f.log);
+        f.exited_ms = exit_time_ms(&f.log);
+        int64_t due_ms = expire_former(&f, wall_ms);
+
+        next_ms = due_ms < next_ms ? due_ms : next_ms;
+        if (!f.removed)
+            all[count++] = f;
+    }
+    limit_services(all, count);
+    limit_host(all, count);
+    arena_deinit(&mem);
+    return next_ms;
+}

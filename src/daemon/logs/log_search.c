@@ -1,0 +1,242 @@
+#include "daemon/logs/log_search.h"
+
+#include "os/clock.h"
+#include "query/query_pattern.h"
+#include "runtime/outlog_reader.h"
+#include "view/rfc3339.h"
+
+#include <string.h>
+
+#define WINDOW_BYTES                                                                               \
+    (UINT64_C(2) * LOG_RECORD_TEXT_MAX) /* read at a time when searching backwards */
+#define RECORDS_MAX LOG_PAGE_RECORDS_MAX_ITEMS
+#define STAMP_ROOM  sizeof(struct rfc3339)
+
+struct search {
+    const struct effect_read_log *request;
+    const struct log_query *query;
+    const struct query_pattern *pattern;
+    struct outlog_reader reader;
+    struct event_log_read *answer;
+    struct arena *mem;
+    uint64_t low, high; /* the offsets of the requested period */
+    kith_time until_us;
+    struct buf records; /* struct log_record; in reverse when searching backwards */
+    size_t lines, bytes, page_bytes;
+};
+
+static uint64_t start_offset(const struct search *s)
+{
+    const struct effect_read_log *e = s->request;
+
+    if (e->offset || s->query->exact)
+        return e->offset;
+    return e->since_ms ? s->low : outlog_reader_tail(&s->reader, e->tail_bytes);
+}
+
+static bool next_record(struct search *s, struct log_record *ret)
+{
+    int rc = s->answer->why.len ? 0 : outlog_reader_next(&s->reader, ret);
+
+    if (rc < 0)
+        s->answer->why =
+            bytes_str(arena_printf(s->mem, "its host cannot read the output: %s", strerror(-rc)));
+    return rc > 0;
+}
+
+/* ---- as bytes ---- */
+
+static bool begins_line(struct search *s, uint64_t offset)
+{
+    struct log_record before;
+
+    if (offset == 0)
+        return true;
+    outlog_reader_seek(&s->reader, offset - 1, offset);
+    return !next_record(s, &before) || before.gap || before.text.data[0] == '\n';
+}
+
+/* Like the plain bytes, they end before a gap. */
+static void read_stamped(struct search *s, uint64_t from, struct buf *out)
+{
+    bool begins = begins_line(s, from);
+    struct log_record r;
+
+    outlog_reader_seek(&s->reader, from, UINT64_MAX);
+    s->answer->offset = s->answer->next = s->reader.next;
+    while (next_record(s, &r) && out->len + STAMP_ROOM + r.text.len <= OUTLOG_READ_MAX &&
+           !(r.gap && out->len)) {
+        s->answer->next = s->reader.next;
+        if (r.gap)
+            s->answer->offset = s->reader.next;
+        else if (begins)
+            buf_printf(out, "%s ", rfc3339_text(r.time_ms).s);
+        buf_append(out, r.text.data, r.text.len);
+        begins = r.gap || r.text.data[r.text.len - 1] == '\n';
+    }
+    s->answer->timestamps = out->len > 0;
+}
+
+static void read_bytes(struct search *s)
+{
+    struct buf out = {0};
+
+    if (s->request->timestamps) {
+        read_stamped(s, start_offset(s), &out);
+    } else {
+        s->answer->offset = outlog_reader_bytes(&s->reader, start_offset(s), &out);
+        s->answer->next = s->answer->offset + out.len;
+    }
+    s->answer->data = arena_bytes(s->mem, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
+/* ---- as records ---- */
+
+static bool is_of_stream(enum log_stream wanted, enum log_stream stream)
+{
+    return wanted == LOG_STREAM_COMBINED || stream == LOG_STREAM_COMBINED || stream == wanted ||
+           (stream == LOG_STREAM_KITH && wanted == LOG_STREAM_STDERR);
+}
+
+static bool is_selected(struct search *s, const struct log_record *r)
+{
+    bool exact_time = r->stream != LOG_STREAM_COMBINED;
+
+    if (r->gap)
+        return true;
+    if (!is_of_stream(s->query->stream, r->stream) ||
+        (exact_time && r->time_ms < s->request->since_ms) ||
+        (s->query->until_ms && r->time_ms > s->query->until_ms))
+        return false;
+    int found = s->pattern ? query_pattern_find(s->pattern, r->text, LOG_SEARCH_LINE_STEPS) : 1;
+
+    if (found < 0) {
+        s->answer->why = bytes_str("the expression takes too many steps on one line: simplify it");
+        s->answer->bad_query = true;
+    }
+    return found > 0;
+}
+
+static void keep_record(struct search *s, struct log_record r)
+{
+    r.text = arena_bytes(s->mem, r.text);
+    buf_append(&s->records, &r, sizeof(r));
+    s->bytes += r.text.len;
+    s->lines += !r.gap;
+}
+
+static bool has_room(const struct search *s)
+{
+    return s->records.len < RECORDS_MAX * sizeof(struct log_record) && s->bytes < s->page_bytes &&
+           (!s->query->last || s->lines < s->query->last);
+}
+
+static void search_forwards(struct search *s)
+{
+    struct log_record r;
+
+    outlog_reader_seek(&s->reader, start_offset(s), s->high);
+    s->answer->offset = s->reader.next;
+    while (!s->answer->page.more && next_record(s, &r)) {
+        if (is_selected(s, &r))
+            keep_record(s, r);
+        s->answer->page.more =
+            s->reader.next < s->reader.stop && (!has_room(s) || clock_now_us() > s->until_us);
+    }
+    s->answer->next = s->reader.next;
+}
+
+/* Copies the records that end at or before `before`, of one window. */
+static struct buf read_window(struct search *s, uint64_t before, struct arena *mem)
+{
+    struct buf window = {0};
+    struct log_record r;
+    bool cut;
+    uint64_t start = outlog_reader_back(&s->reader, before, WINDOW_BYTES, &cut);
+
+    outlog_reader_seek(&s->reader, start > s->low ? start : s->low, before);
+    for (cut = cut && start > s->low; next_record(s, &r); cut = false) {
+        r.text = arena_bytes(mem, r.text);
+        if (!cut || r.gap)
+            buf_append(&window, &r, sizeof(r));
+    }
+    if (s->reader.next < s->answer->next && before == s->answer->next)
+        s->answer->next = s->reader.next; /* the last line is withheld */
+    return window;
+}
+
+static void search_backwards(struct search *s)
+{
+    uint64_t before =
+        s->request->offset && s->request->offset < s->high ? s->request->offset : s->high;
+    bool in_time = true;
+
+    s->answer->next = before;
+    while (before > s->low && has_room(s) && in_time && !s->answer->why.len) {
+        struct arena mem = {0};
+        struct buf window = read_window(s, before, &mem);
+        const struct log_record *records = (const void *)window.data;
+
+        before = s->reader.next < before ? s->reader.next : before;
+        for (size_t i = window.len / sizeof(*records); i-- > 0 && has_room(s) && in_time;) {
+            if (is_selected(s, &records[i]))
+                keep_record(s, records[i]);
+            before = records[i].offset;
+            in_time = clock_now_us() <= s->until_us;
+        }
+        buf_deinit(&window);
+        arena_deinit(&mem);
+    }
+    s->answer->offset = before;
+    s->answer->page.more = before > s->low;
+}
+
+static void read_page(struct search *s)
+{
+    if (s->query->whole)
+        s->reader.hold_ms = clock_wall_us() / KITH_MS;
+    if (s->query->last)
+        search_backwards(s);
+    else
+        search_forwards(s);
+    const struct log_record *found = (const void *)s->records.data;
+    size_t count = s->records.len / sizeof(*found);
+    struct log_record *records = arena_array(s->mem, count, sizeof(*records));
+
+    for (size_t i = 0; i < count; i++)
+        records[i] = found[s->query->last ? count - 1 - i : i];
+    s->answer->has_page = true;
+    s->answer->page.end = s->high;
+    s->answer->page.records = records;
+    s->answer->page.records_n = (uint32_t)count;
+    buf_deinit(&s->records);
+}
+
+void log_search(const char *dir, const struct effect_read_log *request, struct event_log_read *ret,
+                struct arena *mem)
+{
+    const struct log_query *q = &request->query;
+    struct search s = {.request = request, .query = q, .answer = ret, .mem = mem};
+    const char *why;
+
+    if (q->grep.len && (s.pattern = query_pattern_for_lines(q->grep, mem, &why)) == NULL) {
+        ret->why = bytes_str(arena_printf(mem, "grep: not a regular expression: %s", why));
+        ret->bad_query = true;
+        return;
+    }
+    if (!outlog_reader_open(&s.reader, dir)) {
+        ret->why = bytes_str("this host has no output of that instance");
+        return;
+    }
+    s.until_us = clock_now_us() + LOG_SEARCH_US;
+    s.page_bytes =
+        q->page_bytes && q->page_bytes < OUTLOG_READ_MAX ? q->page_bytes : OUTLOG_READ_MAX;
+    s.low = request->since_ms ? outlog_reader_since(&s.reader, request->since_ms) : 0;
+    s.high = q->until_ms ? outlog_reader_until(&s.reader, q->until_ms) : s.reader.end;
+    if (request->has_query)
+        read_page(&s);
+    else
+        read_bytes(&s);
+    outlog_reader_close(&s.reader);
+}
