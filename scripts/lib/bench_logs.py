@@ -7,6 +7,7 @@ import subprocess
 import time
 from typing import Callable
 
+import bench_scrape
 import images
 import procfs
 from bench_rows import Rows
@@ -14,7 +15,7 @@ from cluster import wait
 from docker_engine import DockerEngine
 from networked import NetworkedCluster
 
-PARTS = ("lines",)
+PARTS = ("lines", "scrape")
 LINES = 1_000_000
 ROUNDS = 5
 CPU_MAX = 0.5
@@ -92,4 +93,6 @@ def logs(options: argparse.Namespace) -> Rows:
     if "lines" in options.rows:
         images.need()
         lines(rows, options.rounds or ROUNDS)
+    if "scrape" in options.rows:
+        bench_scrape.run(rows)
     return rows

@@ -233,6 +233,14 @@ static void give_recorder(struct loop *l, const struct effect *e, kith_time now_
         give(l->parts->recorder, &l->recorder, e);
 }
 
+static void give_transport(struct loop *l, const struct effect *e, kith_time now_us)
+{
+    if (e->kind == EFFECT_ADMIT)
+        transport_admit(l->transport, &e->admit, now_us);
+    else
+        transport_carry(l->transport, e, now_us);
+}
+
 static void execute(struct loop *l, const struct effect *e, kith_time now_us)
 {
     switch (e->kind) {
@@ -241,13 +249,11 @@ static void execute(struct loop *l, const struct effect *e, kith_time now_us)
     case EFFECT_PUBLISH:
     case EFFECT_SUBSCRIBE:
     case EFFECT_GATEWAY:
-        transport_carry(l->transport, e, now_us);
+    case EFFECT_ADMIT:
+        give_transport(l, e, now_us);
         break;
     case EFFECT_RING:
         ring(l, e);
-        break;
-    case EFFECT_ADMIT:
-        transport_admit(l->transport, &e->admit, now_us);
         break;
     case EFFECT_STORE:
     case EFFECT_BACKUP:

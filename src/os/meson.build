@@ -9,6 +9,7 @@ kith_os_sources = files(
     'log.c',
     'logfmt.c',
     'procfs.c',
+    'resolve.c',
     'tcp.c',
 )
 kith_os_deps = [

@@ -102,6 +102,15 @@ static struct bytes own_url(const struct telemetry_settings *s, enum telemetry_s
                                                  : s->traces_endpoint;
 }
 
+int64_t telemetry_rules_since_ms(const struct telemetry_settings *s, enum telemetry_sink sink)
+{
+    for (uint32_t i = 0; i < s->starts_n; i++) {
+        if (s->starts[i].sink == sink)
+            return s->starts[i].at_ms;
+    }
+    return 0;
+}
+
 bool telemetry_rules_url(struct buf *out, const struct telemetry_settings *s,
                          enum telemetry_sink sink)
 {

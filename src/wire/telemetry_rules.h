@@ -14,6 +14,9 @@ bool telemetry_rules_check(const struct telemetry_settings *s, struct buf *why);
 /* The sinks that are in use: a TELEMETRY_SINK_BIT() for each. Names of later versions are ignored. */
 uint32_t telemetry_rules_sinks(const struct telemetry_settings *s);
 
+/* When the sink was added; 0: it is not in use. */
+int64_t telemetry_rules_since_ms(const struct telemetry_settings *s, enum telemetry_sink sink);
+
 /* Appends the URL of an OTLP sink. False: it has none. */
 bool telemetry_rules_url(struct buf *out, const struct telemetry_settings *s,
                          enum telemetry_sink sink);

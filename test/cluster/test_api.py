@@ -299,6 +299,10 @@ def logs_come_from_wherever_they_are(cluster):
         log = get(cluster.peers[0], "/instances/%s/logs" % instance["id"])
         expect("its log", (log["instance"], log["text"]), (instance["id"], "started\n"))
         expect("raw", get(cluster.peers[2], "/instances/%s/logs?raw&tail=3" % instance["id"]), "ed\n")
+    stored = get(cluster.peers[1], "/services/web/logs")["logs"]
+    expect("stored", {log["instance"] for log in stored if log["running"]}, {i["id"] for i in cluster.peers[0].ask("instances", "web")})
+    page = get(cluster.peers[1], "/services/web/logs/%s?node=%s&last=1&grep=start" % (stored[0]["instance"], stored[0]["node"]))
+    expect("a search", [(line["stream"], line["text"]) for line in page["lines"]], [("stdout", "started")])
 
 
 def checks_are_run_at_once(cluster):

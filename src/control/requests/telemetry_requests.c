@@ -115,11 +115,29 @@ static bool check_settings(const struct telemetry_settings *s, const struct cont
     return !why->len;
 }
 
-static int store_settings(struct context *c, struct turn *t, const struct telemetry_settings *s)
+/* A sink that stays keeps its start, so that it gets the output that still waits for it. */
+static void stamp_sinks(struct telemetry_settings *s, const struct turn *t, struct arena *mem)
+{
+    struct telemetry_settings before = telemetry_rows_settings(t->state, mem);
+    struct sink_start *starts = arena_array(mem, TELEMETRY_SINKS, sizeof(*starts));
+
+    s->starts = starts;
+    s->starts_n = 0;
+    for (enum telemetry_sink sink = 0; sink < TELEMETRY_SINKS; sink++) {
+        int64_t at_ms = telemetry_rules_since_ms(&before, sink);
+
+        if (telemetry_rules_sinks(s) & TELEMETRY_SINK_BIT(sink))
+            starts[s->starts_n++] = (struct sink_start){sink, at_ms ? at_ms : t->wall_us / KITH_MS};
+    }
+}
+
+static int store_settings(struct context *c, struct turn *t, struct telemetry_settings *s,
+                          struct arena *mem)
 {
     struct bytes key = bytes_str(TELEMETRY_KEY);
     struct buf value = {0};
 
+    stamp_sinks(s, t, mem);
     if (wire_is_zero(&telemetry_settings_struct, s))
         return state_get(t->state, TABLE_ID_CLUSTER, key)
                    ? context_delete(c, t, TABLE_ID_CLUSTER, key, /* major= */ 0)
@@ -151,7 +169,7 @@ void telemetry_answer_put(struct context *c, struct turn *t, const struct incomi
         reply_bad(t, in, &err);
     } else if (!check_settings(&request.settings, c, t, &text)) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", buf_cstr(&text));
-    } else if (store_settings(c, t, &request.settings) != 0) {
+    } else if (store_settings(c, t, &request.settings, &mem) != 0) {
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now; try again");
     } else {
         done_encode(&text, &(struct done){.text = bytes_str(result_text(&request.settings))});

@@ -49,7 +49,6 @@ struct procs {
 
 struct instance *procs_instance(struct procs *p, const struct ulid *id); /* NULL: it does not run */
 
-
 /* Which of the ports are taken (procs_questions.c). */
 void procs_claim(struct procs *p, const struct effect_claim *e);
 

@@ -1,6 +1,7 @@
 #include "daemon/telemetry/telemetry.h"
 #include "base/mem.h"
 #include "daemon/actor_message.h"
+#include "daemon/logs/log_shipper.h"
 #include "daemon/telemetry/metrics_task.h"
 #include "daemon/telemetry/task.h"
 #include "daemon/telemetry/traces_task.h"
@@ -18,6 +19,9 @@
 #include <unistd.h>
 
 static void (*const task_functions[TELEMETRY_SINKS])(struct telemetry_task *task) = {
+    [TELEMETRY_SINK_OTLP_LOGS] = log_shipper_run_otlp,
+    [TELEMETRY_SINK_JOURNALD] = log_shipper_run_socket,
+    [TELEMETRY_SINK_SYSLOG] = log_shipper_run_socket,
     [TELEMETRY_SINK_OTLP_METRICS] = metrics_task_run,
     [TELEMETRY_SINK_OTLP_TRACES] = traces_task_run,
 };
@@ -267,7 +271,7 @@ static void replace_tasks(struct telemetry *t)
     for (struct sink *s = t->sinks; s < t->sinks + TELEMETRY_SINKS; s++) {
         if (s->config != NULL && s->stopping && pthread_tryjoin_np(s->thread, NULL) == 0)
             release_task(s);
-        if (s->config == NULL && is_wanted(s) && task_functions[s->task.sink] != NULL)
+        if (s->config == NULL && is_wanted(s))
             start_task(s);
     }
 }
@@ -349,7 +353,7 @@ bool telemetry_look(struct telemetry *t, struct telemetry_status *ret, struct ar
     struct export_status *all = changed ? arena_array(mem, TELEMETRY_SINKS, sizeof *all) : NULL;
     *ret = (struct telemetry_status){.exports = all};
     for (const struct sink *s = t->sinks; changed && s < t->sinks + TELEMETRY_SINKS; s++) {
-        if (!is_wanted(s) || task_functions[s->task.sink] == NULL)
+        if (!is_wanted(s))
             continue;
         all[ret->exports_n] = s->status;
         all[ret->exports_n++].error = arena_bytes(mem, bytes_str(s->error));

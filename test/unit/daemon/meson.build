@@ -8,6 +8,7 @@ unit_modules = [
     'system_down',
     'text_pages',
     'writer',
+    'logs/log_cursors',
     'logs/log_retention',
     'logs/log_search',
     'mesh/ingress_certs',

@@ -1,0 +1,369 @@
+#include "daemon/logs/log_cursors.h"
+
+#include "base/mem.h"
+#include "os/clock.h"
+#include "runtime/outlog_reader.h"
+#include "runtime/rundir.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+
+/* A watch fires once, so a program that prints without pause causes one event for each batch. */
+#define WATCHED (IN_MODIFY | IN_CREATE | IN_MOVED_TO | IN_DELETE_SELF | IN_ONESHOT | IN_ONLYDIR)
+
+struct cursor {
+    struct ulid instance; /* first: it is the key */
+    int watch;            /* -1: the directory has to be looked at */
+    bool positioned;
+    bool fresh; /* nothing was shipped of this output, which is older than the sink's thread */
+    bool gone;  /* the directory was removed */
+    uint64_t saved, settling, sent, read, end;
+    struct run_source source;
+    struct arena source_mem;
+};
+
+struct log_cursors {
+    const char *run, *file;
+    int64_t since_ms;
+    int inotify_fd, run_watch;
+    bool listed;
+    struct cursor *items; /* by instance */
+    size_t count;
+    size_t turn; /* the index at which the next batch begins */
+    struct arena mem;
+};
+
+struct log_cursors *log_cursors_new(const char *run, const char *sink, int64_t since_ms)
+{
+    struct log_cursors *c = mem_alloc(sizeof(*c));
+
+    c->run = arena_printf(&c->mem, "%s", run);
+    c->file = arena_printf(&c->mem, "shipped-%s", sink);
+    c->since_ms = since_ms;
+    c->inotify_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    c->run_watch = -1;
+    return c;
+}
+
+void log_cursors_free(struct log_cursors *c)
+{
+    for (size_t i = 0; i < c->count; i++)
+        arena_deinit(&c->items[i].source_mem);
+    if (c->inotify_fd >= 0)
+        close(c->inotify_fd);
+    mem_free(c->items);
+    arena_deinit(&c->mem);
+    mem_free(c);
+}
+
+/* ---- the saved position ---- */
+
+static int open_position(const struct log_cursors *c, const struct cursor *k, int flags)
+{
+    char path[RUNDIR_PATH_MAX];
+
+    if (!rundir_path(path, c->run, ulid_text(&k->instance).s, c->file))
+        return -1;
+    return open(path, flags | O_CLOEXEC | O_NOFOLLOW, 0600);
+}
+
+static uint64_t load_position(const struct log_cursors *c, const struct cursor *k)
+{
+    uint64_t offset = 0;
+    int fd = open_position(c, k, O_RDONLY);
+
+    if (fd < 0)
+        return 0;
+    if (read(fd, &offset, sizeof(offset)) != sizeof(offset))
+        offset = 0;
+    close(fd);
+    return offset;
+}
+
+/* In place, which needs no space on a full disk, and unsynced. A write that is lost only repeats lines. */
+static void save_position(const struct log_cursors *c, struct cursor *k, uint64_t offset)
+{
+    int fd = offset == k->saved ? -1 : open_position(c, k, O_WRONLY | O_CREAT);
+
+    k->saved = offset;
+    if (fd < 0)
+        return;
+    (void)!write(fd, &offset, sizeof(offset));
+    close(fd);
+}
+
+static void skip_to(const struct log_cursors *c, struct cursor *k, uint64_t offset)
+{
+    k->settling = k->sent = k->read = offset;
+    save_position(c, k, offset);
+}
+
+/* ---- changes ---- */
+
+static int compare_watches(const void *a, const void *b)
+{
+    return (*(const int *)a > *(const int *)b) - (*(const int *)a < *(const int *)b);
+}
+
+static bool has_fired(const struct buf *fired, int watch)
+{
+    return bsearch(&watch, fired->data, fired->len / sizeof(int), sizeof(int), compare_watches);
+}
+
+static void take_events(struct log_cursors *c)
+{
+    _Alignas(struct inotify_event) char events[4096];
+    struct buf fired = {0};
+    bool overflow = false;
+
+    for (ssize_t len; (len = read(c->inotify_fd, events, sizeof(events))) > 0;) {
+        for (size_t at = 0; at < (size_t)len;) {
+            const struct inotify_event *e = (const void *)(events + at);
+
+            overflow |= (e->mask & IN_Q_OVERFLOW) != 0;
+            buf_append(&fired, &e->wd, sizeof(e->wd));
+            at += sizeof(*e) + e->len;
+        }
+    }
+    if (fired.len == 0)
+        return;
+    qsort(fired.data, fired.len / sizeof(int), sizeof(int), compare_watches);
+    if (overflow || has_fired(&fired, c->run_watch))
+        c->run_watch = -1;
+    for (size_t i = 0; i < c->count; i++) {
+        if (overflow || has_fired(&fired, c->items[i].watch))
+            c->items[i].watch = -1;
+    }
+    buf_deinit(&fired);
+}
+
+static int compare_cursors(const void *a, const void *b)
+{
+    return ulid_compare(a, b);
+}
+
+static void find_directories(struct log_cursors *c)
+{
+    size_t known = c->count, capacity = known;
+    struct cursor found = {.watch = -1, .fresh = !c->listed};
+
+    c->run_watch = inotify_add_watch(c->inotify_fd, c->run, WATCHED);
+    DIR *dir = opendir(c->run);
+
+    if (!dir) {
+        c->run_watch = -1;
+        return;
+    }
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        if (ulid_parse(&found.instance, bytes_str(e->d_name)) != 0 ||
+            (known && bsearch(&found, c->items, known, sizeof(found), compare_cursors)))
+            continue;
+        if (c->count == capacity)
+            c->items = mem_grow(c->items, capacity = 2 * capacity + 1, sizeof(found));
+        c->items[c->count++] = found;
+    }
+    closedir(dir);
+    if (c->count > known)
+        qsort(c->items, c->count, sizeof(found), compare_cursors);
+    c->listed = true;
+}
+
+static void position_cursor(const struct log_cursors *c, struct cursor *k,
+                            const struct outlog_reader *r)
+{
+    uint64_t since = outlog_reader_since(r, c->since_ms);
+    uint64_t saved = load_position(c, k);
+
+    k->fresh = k->fresh && saved == 0;
+    k->saved = k->settling = k->sent = k->read = saved > since ? saved : since;
+    k->positioned = true;
+}
+
+static void load_source(struct cursor *k, const char *dir)
+{
+    struct run_source source;
+    struct arena mem = {0};
+
+    if (!rundir_source(dir, &source, &mem)) {
+        arena_deinit(&mem);
+        return;
+    }
+    arena_deinit(&k->source_mem);
+    k->source_mem = mem;
+    k->source = source;
+}
+
+/* Output without a source waits for one, since its service may have opted out. */
+static void look_at(const struct log_cursors *c, struct cursor *k)
+{
+    char dir[RUNDIR_PATH_MAX];
+    struct outlog_reader r;
+
+    if (!rundir_path(dir, c->run, ulid_text(&k->instance).s, NULL))
+        return;
+    k->watch = inotify_add_watch(c->inotify_fd, dir, WATCHED);
+    k->gone = k->watch < 0 && access(dir, F_OK) != 0 && errno == ENOENT;
+    load_source(k, dir);
+    if (!k->source.service.len || !outlog_reader_open(&r, dir))
+        return;
+    if (!k->positioned)
+        position_cursor(c, k, &r);
+    k->end = r.end;
+    if (k->source.logs.local || k->sent > k->end) /* a power loss can shorten the output */
+        skip_to(c, k, k->end);
+    outlog_reader_close(&r);
+}
+
+static void look_at_changes(struct log_cursors *c)
+{
+    size_t kept = 0;
+
+    take_events(c);
+    if (c->run_watch < 0)
+        find_directories(c);
+    for (struct cursor *k = c->items; k < c->items + c->count; k++) {
+        k->read = k->sent;
+        if (k->watch < 0)
+            look_at(c, k);
+        if (k->gone && k->saved >= k->end)
+            arena_deinit(&k->source_mem);
+        else
+            c->items[kept++] = *k;
+    }
+    c->count = kept;
+}
+
+int log_cursors_fd(const struct log_cursors *c)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        if (c->items[i].watch < 0 || c->items[i].sent < c->items[i].end)
+            return -1;
+    }
+    return c->run_watch < 0 ? -1 : c->inotify_fd;
+}
+
+/* ---- batches ---- */
+
+struct filling {
+    struct log_batch *batch;
+    struct buf records;
+    size_t bytes, max_bytes;
+};
+
+static void add_record(struct filling *f, const struct cursor *k, struct log_record r)
+{
+    struct log_batch *b = f->batch;
+
+    r.text = arena_bytes(&b->mem, r.text);
+    buf_append(&f->records, &r, sizeof(r));
+    f->bytes += r.text.len;
+    b->records++;
+    b->gaps += r.gap && !(k->fresh && r.offset == 0);
+    b->full = b->records == LOG_BATCH_RECORDS || f->bytes >= f->max_bytes;
+}
+
+/* 0, or -errno. */
+static int read_records(const struct log_cursors *c, struct cursor *k, struct filling *f)
+{
+    char dir[RUNDIR_PATH_MAX];
+    struct outlog_reader r;
+    struct log_record record;
+    int rc = 0;
+
+    if (k->gone) {
+        add_record(f, k,
+                   (struct log_record){.offset = k->sent,
+                                       .time_ms = clock_wall_us() / KITH_MS,
+                                       .stream = LOG_STREAM_KITH,
+                                       .gap = LOG_GAP_EXPIRED,
+                                       .gap_bytes = k->end - k->sent});
+        k->read = k->end;
+        return 0;
+    }
+    if (!rundir_path(dir, c->run, ulid_text(&k->instance).s, NULL) || !outlog_reader_open(&r, dir))
+        return 0; /* it is being removed, which the next look finds */
+    r.hold_ms = clock_wall_us() / KITH_MS;
+    outlog_reader_seek(&r, k->sent, UINT64_MAX);
+    while (!f->batch->full && (rc = outlog_reader_next(&r, &record)) > 0)
+        add_record(f, k, record);
+    k->read = r.next;
+    k->end = r.end;
+    outlog_reader_close(&r);
+    return rc < 0 ? rc : 0;
+}
+
+static void add_group(struct filling *f, const struct cursor *k)
+{
+    struct log_batch *b = f->batch;
+    void *records = arena_alloc(&b->mem, f->records.len);
+
+    b->groups[b->count++] =
+        (struct log_group){.instance = k->instance,
+                           .source = k->source,
+                           .records = memcpy(records, f->records.data, f->records.len),
+                           .count = (uint32_t)(f->records.len / sizeof(struct log_record))};
+    buf_reset(&f->records);
+}
+
+const char *log_cursors_read(struct log_cursors *c, struct log_batch *batch, size_t bytes)
+{
+    struct filling f = {.batch = batch, .max_bytes = bytes};
+    const char *why = NULL;
+
+    look_at_changes(c);
+    arena_deinit(&batch->mem);
+    *batch = (struct log_batch){0};
+    batch->groups = arena_array(&batch->mem, c->count + 1, sizeof(*batch->groups));
+    for (size_t i = 0; i < c->count && !batch->full; i++) {
+        struct cursor *k = &c->items[(c->turn + i) % c->count];
+        int rc = k->sent < k->end ? read_records(c, k, &f) : 0;
+
+        if (rc < 0)
+            why = arena_printf(&batch->mem, "cannot read the output of %s: %s",
+                               ulid_text(&k->instance).s, strerror(-rc));
+        if (f.records.len)
+            add_group(&f, k);
+    }
+    buf_deinit(&f.records);
+    return why;
+}
+
+void log_cursors_sent(struct log_cursors *c)
+{
+    size_t first = c->turn;
+
+    for (size_t i = 0; i < c->count; i++) {
+        struct cursor *k = &c->items[(first + i) % c->count];
+
+        if (k->read > k->sent)
+            c->turn = (first + i + 1) % c->count;
+        k->sent = k->read;
+    }
+}
+
+void log_cursors_settle(struct log_cursors *c)
+{
+    for (struct cursor *k = c->items; k < c->items + c->count; k++) {
+        save_position(c, k, k->settling);
+        k->settling = k->sent;
+    }
+}
+
+void log_cursors_save(struct log_cursors *c)
+{
+    for (struct cursor *k = c->items; k < c->items + c->count; k++) {
+        save_position(c, k, k->sent);
+        k->settling = k->sent;
+    }
+}
+
+void log_cursors_rewind(struct log_cursors *c)
+{
+    for (struct cursor *k = c->items; k < c->items + c->count; k++)
+        k->settling = k->sent = k->read = k->saved;
+}
