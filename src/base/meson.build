@@ -15,6 +15,7 @@ kith_base = static_library(
         'hlc.c',
         'hostport.c',
         'ipaddr.c',
+        'isqrt.c',
         'label.c',
         'mem.c',
         'name_index.c',

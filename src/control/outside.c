@@ -60,8 +60,8 @@ void control_hurry(struct control *c, struct turn *t)
 
     now.measured_n = mesh_told_lately(&c->mesh, t->now_us, figures, &mem);
     now.measured_n += app_metrics_tell(&c->figures.apps, t->now_us, figures + now.measured_n, &mem);
-    if (now.measured_n)
-        demand_hurry(&c->scaling.demand, &c->context, &now, t);
+    if (now.measured_n || c->mesh.status.services_n)
+        demand_hurry(&c->scaling.demand, &c->context, &now, &c->mesh.status, t);
     arena_deinit(&mem);
 }
 

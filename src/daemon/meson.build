@@ -34,6 +34,7 @@ kith_daemon_sources = files(
     'logs/log_socket.c',
     'mesh/ingress_certs.c',
     'mesh/ingress_ports.c',
+    'mesh/load_poller.c',
     'mesh/mesh_actor.c',
     'mesh/proxy.c',
     'mesh/proxy_files.c',

@@ -188,6 +188,7 @@ static void carry_over(struct mesh_service *s, const struct mesh_service *former
             now->told_limit = old->told_limit;
             now->told = old->told;
             now->failed = old->failed;
+            now->open_before = old->open_before;
             now->shown_until_s = old->shown_until_s;
             now->back =
                 old->back || (!old->wanted && (old->told != MESH_TOLD_NOTHING || old->failed));
@@ -355,6 +356,17 @@ static bool same_callers(const struct mesh_service *a, const struct mesh_service
     return a->callers_n == b->callers_n && i == a->callers_n;
 }
 
+static void keep_concurrency(struct mesh_service *s, const struct mesh_service *old,
+                             uint32_t at_once)
+{
+    s->at_once = at_once;
+    if (!at_once)
+        return;
+    s->concurrency = arena_alloc(&s->mem, sizeof(*s->concurrency));
+    if (old->at_once == at_once)
+        *s->concurrency = *old->concurrency;
+}
+
 static void take_service(struct mesh *m, const struct lookup_service *about,
                          const struct lookup_mesh *how)
 {
@@ -382,6 +394,7 @@ static void take_service(struct mesh *m, const struct lookup_service *about,
         s->refusal = arena_bytes(&s->mem, old->refusal);
     s->configured = old->configured && same && same_place(s, old);
     s->answers = old->answers && s->configured;
+    keep_concurrency(s, old, how->at_once);
     s->numbers = old->numbers;
     s->numbers.active = true;
     rollouts_take(&s->numbers.rollout, &how->version);

@@ -12,6 +12,7 @@
 #include "base/histogram.h"
 #include "base/latency_buckets.h"
 #include "base/tree.h"
+#include "mesh/concurrency.h"
 #include "mesh/haproxy_https.h"
 #include "mesh/mesh_relay.h"
 #include "mesh/mesh_tls.h"
@@ -59,6 +60,7 @@ struct mesh_server {
     uint32_t best_us;        /* the same when it had little to do */
     uint32_t in_hand_milli;  /* requests at once, on average */
     uint32_t needed_ms;      /* when that was last half of its limit or more */
+    uint32_t open_before;    /* requests that HAProxy's previous workers have open to it */
 };
 
 /* Of those requests to a service that were its trial's, or nobody's trial. They fade, see mesh_status_window(). */
@@ -118,6 +120,8 @@ struct mesh_service {
     struct mesh_server *servers; /* in the order of their ids */
     uint32_t servers_n;
     struct mesh_numbers numbers;
+    uint32_t at_once;                /* as in struct lookup_mesh */
+    struct concurrency *concurrency; /* NULL while at_once is 0 */
     bool held;       /* it is scaled to zero and back: who asks for it waits (haproxy_hold.h) */
     bool seen;       /* since the registry began to tell all again */
     bool configured; /* HAProxy's file has it as it is */

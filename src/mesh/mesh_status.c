@@ -64,6 +64,12 @@ static void fill(struct mesh_info *ret, const struct mesh_service *s, uint32_t n
         .withdrawn_trials = n->withdrawn,
         .does_well = canaries_is_healthy(s),
     };
+    if (s->at_once) {
+        struct concurrency_load load = concurrency_load(s->concurrency, s->at_once, now_ms);
+
+        ret->load = load.load;
+        ret->load_ceiling = load.ceiling;
+    }
     if (n->rollout.fails) {
         ret->bad_version = n->rollout.version;
         ret->bad_requests = n->rollout.now.requests;

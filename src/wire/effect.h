@@ -226,6 +226,7 @@ struct metric_process { /* what it uses is to be found out */
     struct bytes of;    /* the series' names begin so */
     uint32_t pid;
     struct ulid instance; /* repeated in `metric_usage` */
+    bool starting;        /* it was not ready for all of the time since the last measurement */
 };
 
 struct effect_metrics {
@@ -356,6 +357,7 @@ struct lookup_mesh {
     uint32_t gates_n;
     struct ulid version; /* the specification that it is to run */
     bool held;           /* it may have no instance until somebody asks for it */
+    uint32_t at_once;    /* requests that one instance handles; 0: it is not scaled by requests */
     uint32_t withdrawn;  /* a bit for each of its trials that some host found bad, */
     struct bytes why;    /* and the last one, for people */
 };

@@ -183,6 +183,7 @@ static const struct wire_field metric_process_fields[] = {
     TABLE_FIELD(metric_process, 1, of, STR),
     TABLE_FIELD(metric_process, 2, pid, U32),
     TABLE_FIELD(metric_process, 3, instance, ULID),
+    TABLE_FIELD(metric_process, 4, starting, BOOL),
 };
 TABLE(metric_process);
 
@@ -277,6 +278,7 @@ static const struct wire_field lookup_mesh_fields[] = {
     TABLE_FIELD(lookup_mesh, 8, why, STR),
     TABLE_FIELD(lookup_mesh, 9, held, BOOL),
     TABLE_FIELD(lookup_mesh, 10, version, ULID),
+    TABLE_FIELD(lookup_mesh, 20, at_once, U32),
 };
 TABLE(lookup_mesh);
 

@@ -10,6 +10,7 @@ static const struct wire_field metric_value_fields[] = {
     TABLE_FIELD(metric_value, 3, unit, ENUM, .names = &figure_unit_enum),
     TABLE_FIELD(metric_value, 4, adds_up, BOOL),
     TABLE_FIELD(metric_value, 5, why, STR),
+    TABLE_FIELD(metric_value, 6, starting, BOOL),
 };
 const struct wire_struct metric_value_table = {
     .name = "metric_value",

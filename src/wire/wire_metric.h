@@ -12,6 +12,7 @@ struct metric_value {
     uint64_t value; /* or METRIC_UNKNOWN */
     enum figure_unit unit;
     bool adds_up;     /* it counts what happened since the last time */
+    bool starting;    /* it is the CPU usage of an instance that was starting */
     struct bytes why; /* in words, of a value that says little by itself */
 };
 
@@ -20,6 +21,8 @@ struct metric_value {
 #define METRIC_ANOMALY "odd_"
 /* And of one that says how much an instance needs by what it used: instance/web/0/needs_cpu. */
 #define METRIC_NEEDS "needs_"
+/* The last part of service/NAME/starting: its instances on this host that were starting. It has values only then. */
+#define METRIC_STARTING "starting"
 
 /* In a pattern * stands for one part of a series' name, between slashes. */
 bool metric_matches(struct bytes pattern, struct bytes series);

@@ -60,6 +60,33 @@ static void add(struct metric_value *figures, uint32_t *n, const struct history_
             .series = s->series, .value = s->values[step] - 1, .unit = s->unit};
 }
 
+static uint64_t count_starting(const struct history_values *h, uint32_t step)
+{
+    for (uint32_t i = 0; i < h->series_n; i++) {
+        const struct history_values_series *s = &h->series[i];
+
+        if (ends(s->series, "/" METRIC_STARTING) && step < s->values_n && s->values[step])
+            return (s->values[step] - 1 + 999) / 1000;
+    }
+    return 0;
+}
+
+/* The history has only the number of instances that were starting. The busiest ones are taken for them. */
+static void mark_starting(struct metric_value *figures, uint32_t n, uint64_t starting)
+{
+    for (; starting; starting--) {
+        struct metric_value *busiest = NULL;
+
+        for (struct metric_value *f = figures; f < figures + n; f++) {
+            if (ends(f->series, "/cpu") && !f->starting && (!busiest || f->value > busiest->value))
+                busiest = f;
+        }
+        if (!busiest)
+            return;
+        busiest->starting = true;
+    }
+}
+
 /* Of one host, in the order in which a daemon tells them. */
 static void add_host(struct kith *k, struct backtest *b, const struct history_values *h)
 {
@@ -83,6 +110,7 @@ static void add_host(struct kith *k, struct backtest *b, const struct history_va
             add(figures, &n, beside(h, s->series, "latency_p50"), step);
             add(figures, &n, beside(h, s->series, "latency_p95"), step);
         }
+        mark_starting(figures, n, count_starting(h, step));
         if (at < 0 || at >= b->steps || !n || !work_seen(b->spec, figures, n, &busy, &slow))
             continue;
         b->busy[at] += busy + !b->busy[at];
@@ -93,9 +121,9 @@ static void add_host(struct kith *k, struct backtest *b, const struct history_va
 static int gather(struct kith *k, struct backtest *b, int64_t since_ms)
 {
     static const char *const figures[][2] = {
-        {"instance", "*/cpu"},         {"instance", "*/requests"}, {"instance", "*/latency_p50"},
-        {"instance", "*/latency_p95"}, {"service", "requests"},    {"service", "latency_p50"},
-        {"service", "latency_p95"}};
+        {"instance", "*/cpu"},         {"instance", "*/requests"},  {"instance", "*/latency_p50"},
+        {"instance", "*/latency_p95"}, {"service", "requests"},     {"service", "latency_p50"},
+        {"service", "latency_p95"},    {"service", METRIC_STARTING}};
     enum { FIGURES = sizeof(figures) / sizeof(figures[0]) };
     struct bytes series[FIGURES];
     int status = KITH_DONE;

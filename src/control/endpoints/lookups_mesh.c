@@ -41,6 +41,8 @@ void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const s
                                   .spec = spec->mesh,
                                   .version = s->row.spec,
                                   .held = spec->scale.max && !spec->scale.min};
+        if (spec->scale.max && spec->scale.by != SCALE_BY_CPU)
+            m->at_once = spec->scale.at_once ? spec->scale.at_once : 1;
         drop_lost_names(&m->spec, &c->catalog, s, mem);
         relayed_fallback(ep, c, t, spec, m, mem);
         m->callers = mesh_callers(c->mesh, spec, &m->callers_n, mem);

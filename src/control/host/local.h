@@ -62,7 +62,8 @@ struct behind {        /* zeroed: it is not behind */
 /* Of an instance here, since the history was told last. */
 struct control_metrics_since {
     uint32_t restarts, checks, passed;
-    uint64_t took_us; /* by these checks together */
+    uint64_t took_us;   /* by these checks together */
+    uint32_t ready_pid; /* its process, if that had come up well by then; else 0 */
 };
 
 /* Of an instance here, since this daemon started. */

@@ -63,6 +63,20 @@ static void tell_in_time(struct telling *w, const struct service *s, struct byte
          FIGURE_UNIT_PERCENT, /* adds_up= */ false);
 }
 
+static void count_starting(struct telling *w, const struct service *s)
+{
+    const char *series =
+        arena_printf(&w->mem, "service/" BYTES_FMT "/" METRIC_STARTING, BYTES_ARG(s->row.name));
+
+    for (uint32_t i = 0; i < w->figures_n; i++) {
+        if (bytes_equal_str(w->figures[i].series, series)) {
+            w->figures[i].value += 1000;
+            return;
+        }
+    }
+    tell(w, series, 1000, FIGURE_UNIT_COUNT, /* adds_up= */ false);
+}
+
 static void tell_instance(struct telling *w, struct local *i, const struct service *s)
 {
     struct control_metrics_since *since = &i->figures;
@@ -78,9 +92,14 @@ static void tell_instance(struct telling *w, struct local *i, const struct servi
          since->checks ? since->took_us / since->checks : none, FIGURE_UNIT_MS,
          /* adds_up= */ false);
     tell_in_time(w, s, name, since->checks ? since->took_us / since->checks : none);
+    bool starting = !i->run_ms && (!i->lasted || since->ready_pid != i->pid); /* not of jobs */
+
     w->processes[w->processes_n++] =
-        (struct metric_process){.of = name, .pid = i->pid, .instance = i->id};
-    *since = (struct control_metrics_since){.restarts = i->restarts};
+        (struct metric_process){.of = name, .pid = i->pid, .instance = i->id, .starting = starting};
+    if (starting)
+        count_starting(w, s);
+    *since = (struct control_metrics_since){.restarts = i->restarts,
+                                            .ready_pid = i->lasted ? i->pid : 0};
 }
 
 static void tell_instances(struct telling *w)
@@ -185,7 +204,7 @@ void control_metrics_measure(struct control_metrics *f, struct mesh_told *mesh, 
 
     w.figures =
         arena_array(&w.mem,
-                    1 + locals * INSTANCE_SERIES + APP_METRICS_MAX * APP_METRICS_EACH +
+                    1 + locals * (INSTANCE_SERIES + 1) + APP_METRICS_MAX * APP_METRICS_EACH +
                         SERVICE_SERIES * left + MESH_TOLD_SERVICES * MESH_TOLD_EACH + SCALING_MAX,
                     sizeof(*w.figures));
     w.processes = arena_array(&w.mem, locals, sizeof(*w.processes));
@@ -196,7 +215,7 @@ void control_metrics_measure(struct control_metrics *f, struct mesh_told *mesh, 
     w.figures_n += app_metrics_tell(&f->apps, t->now_us, w.figures + w.figures_n, &w.mem);
     w.figures_n += mesh_told_metrics(mesh, t->now_us, w.figures + w.figures_n, &w.mem);
     facts_add(&alerts->facts, w.figures, w.figures_n);
-    demand_measure(&scaling->demand, c, &alerts->facts, t);
+    demand_measure(&scaling->demand, c, &alerts->facts, &mesh->status, t);
     w.figures_n += scaling_metrics(scaling, c, t->now_us, w.figures + w.figures_n, &w.mem);
     tell_services(&w, /* here= */ true, &left);
     tell_services(&w, /* here= */ false, &left);

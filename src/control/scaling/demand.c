@@ -58,9 +58,9 @@ static void drop_old(struct demand *d, kith_time now_us)
 bool demand_of(const struct demand *d, const struct ulid *service, kith_time now_us,
                uint64_t *ret_busy, bool *ret_slow)
 {
+    struct work_sum sum = {0};
     bool known = false;
 
-    *ret_busy = 0;
     *ret_slow = false;
     for (uint32_t i = 0; i < d->count; i++) {
         const struct demand_entry *one = &d->items[i];
@@ -69,9 +69,10 @@ bool demand_of(const struct demand *d, const struct ulid *service, kith_time now
             now_us - one->at_us >= DEMAND_FRESH)
             continue;
         known = true;
-        *ret_busy += one->busy;
+        work_add(&sum, one->busy, one->ceiling);
         *ret_slow = *ret_slow || one->slow;
     }
+    *ret_busy = work_total(&sum);
     return known;
 }
 
@@ -137,15 +138,35 @@ static void look_back(const struct demand *d, struct demand_entry *own, kith_tim
         own->quiet_us = kith_time_min(own->quiet_us, others_us);
 }
 
+static const struct mesh_info *find_in_mesh(const struct mesh_status *mesh, struct bytes name)
+{
+    for (uint32_t i = 0; i < mesh->services_n; i++) {
+        if (bytes_equal(mesh->services[i].service, name))
+            return &mesh->services[i];
+    }
+    return NULL;
+}
+
 /* False: nothing of it shows here. */
-static bool look(const struct context *c, const struct facts *facts, const struct service *s,
-                 struct demand_entry *ret)
+static bool look(const struct context *c, const struct facts *facts, const struct mesh_status *mesh,
+                 const struct service *s, struct demand_entry *ret)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
+    bool seen = work_seen(spec, facts->measured, facts->measured_n, &ret->busy, &ret->slow);
 
     if (resizing_bounded(&spec->scale))
         ret->needs = work_needs(spec, facts->measured, facts->measured_n);
-    return work_seen(spec, facts->measured, facts->measured_n, &ret->busy, &ret->slow);
+    const struct mesh_info *info =
+        spec->scale.by == SCALE_BY_CPU ? NULL : find_in_mesh(mesh, spec->name);
+
+    if (!info)
+        return seen;
+    /* A request may have been logged since the mesh took its last sample. */
+    ret->busy = info->load ? info->load : ret->busy > 0;
+    ret->ceiling = info->load_ceiling;
+    ret->slow = spec->scale.by == SCALE_BY_LATENCY && info->load &&
+                info->p95_us > spec->sla.latency_p95_ms * UINT64_C(1000);
+    return seen || info->load || info->requests;
 }
 
 /* ---- telling who decides ---- */
@@ -158,6 +179,7 @@ static void send_to(const struct context *c, struct turn *t, const struct ulid *
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
     struct tell_demand message = {.service = one->service,
                                   .busy = one->busy < BUSY_MOST ? one->busy : BUSY_MOST,
+                                  .ceiling = one->ceiling,
                                   .slow = one->slow,
                                   .blind = one->blind,
                                   .cpu_millis = one->needs.cpu_millis,
@@ -198,7 +220,8 @@ static bool is_told(const struct demand *d, const struct ulid *service, kith_tim
     return demand_of(d, service, now_us, &busy, &slow);
 }
 
-void demand_measure(struct demand *d, struct context *c, const struct facts *facts, struct turn *t)
+void demand_measure(struct demand *d, struct context *c, const struct facts *facts,
+                    const struct mesh_status *mesh, struct turn *t)
 {
     const struct service *s;
 
@@ -213,7 +236,7 @@ void demand_measure(struct demand *d, struct context *c, const struct facts *fac
 
         if (!spec)
             continue;
-        own.blind = !look(c, facts, s, &own);
+        own.blind = !look(c, facts, mesh, s, &own);
         if (own.blind && (spec->min || !is_told(d, &s->id, t->now_us)))
             continue;
         look_back(d, &own, t->now_us);
@@ -221,7 +244,8 @@ void demand_measure(struct demand *d, struct context *c, const struct facts *fac
     }
 }
 
-void demand_hurry(struct demand *d, struct context *c, const struct facts *facts, struct turn *t)
+void demand_hurry(struct demand *d, struct context *c, const struct facts *facts,
+                  const struct mesh_status *mesh, struct turn *t)
 {
     const struct service *s;
 
@@ -232,7 +256,7 @@ void demand_hurry(struct demand *d, struct context *c, const struct facts *facts
         struct demand_entry own = {.service = s->id, .node = c->self, .at_us = t->now_us};
         const struct scale_spec *spec = demand_scales(&c->catalog, s);
 
-        if (!spec || spec->by == SCALE_BY_CPU || !look(c, facts, s, &own))
+        if (!spec || spec->by == SCALE_BY_CPU || !look(c, facts, mesh, s, &own))
             continue;
         const struct demand_entry *told = entry_of(d, &s->id, &c->self);
         uint64_t before = told ? told->busy : 0;
@@ -255,6 +279,7 @@ void demand_receive(struct demand *d, const struct turn *t, const struct incomin
                    .service = message.service,
                    .node = in->who.id,
                    .busy = message.busy,
+                   .ceiling = message.ceiling,
                    .slow = message.slow,
                    .blind = message.blind,
                    .needs = {message.cpu_millis, message.memory_bytes},

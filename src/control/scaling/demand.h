@@ -10,13 +10,15 @@
 #include "control/alerts/facts.h"
 #include "control/common/context.h"
 #include "control/scaling/resizing.h"
+#include "wire/gen/client.h"
 
 #define DEMAND_FRESH (25 * KITH_SEC)
 #define DEMAND_MAX   4096u /* services and hosts that are known of; more are not taken */
 
 struct demand_entry {
     struct ulid service, node;
-    uint64_t busy; /* thousandths of an instance */
+    uint64_t busy;    /* thousandths of an instance */
+    uint32_t ceiling; /* see work_add() */
     bool slow;
     bool elsewhere;    /* this host's own, and others are to know it */
     bool blind;        /* nothing of it shows there: it only tells what it was told */
@@ -38,10 +40,12 @@ void demand_deinit(struct demand *d);
 /* Whether this service is scaled. NULL: it is not, or is not to run. */
 const struct scale_spec *demand_scales(const struct catalog *c, const struct service *s);
 
-/* The figures were measured. */
-void demand_measure(struct demand *d, struct context *c, const struct facts *facts, struct turn *t);
+/* The figures were measured. `mesh` is the latest report of this host's mesh. */
+void demand_measure(struct demand *d, struct context *c, const struct facts *facts,
+                    const struct mesh_status *mesh, struct turn *t);
 /* In between, of the same figures as they are now: tells at once of what has much more to do. */
-void demand_hurry(struct demand *d, struct context *c, const struct facts *facts, struct turn *t);
+void demand_hurry(struct demand *d, struct context *c, const struct facts *facts,
+                  const struct mesh_status *mesh, struct turn *t);
 /* Another host says what it sees (message tell_demand). */
 void demand_receive(struct demand *d, const struct turn *t, const struct incoming *in);
 

@@ -1,5 +1,7 @@
 #include "control/scaling/scale_policy.h"
 
+#include "base/isqrt.h"
+
 #define WHOLE  1000u    /* an instance */
 #define TURN   1000000u /* a turn */
 #define DAY    (24 * KITH_HOUR)
@@ -7,27 +9,10 @@
 #define LITTLE 100u /* that is expected of what nobody calls: so much is never ruled out */
 #define UNSEEN KITH_MIN
 
-static uint64_t root(uint64_t value)
-{
-    uint64_t ret = 0, bit = (uint64_t)1 << 62;
-
-    while (bit > value)
-        bit >>= 2;
-    for (; bit; bit >>= 2) {
-        if (value >= ret + bit) {
-            value -= ret + bit;
-            ret = (ret >> 1) + bit;
-        } else {
-            ret >>= 1;
-        }
-    }
-    return ret;
-}
-
 uint32_t scale_wanted(uint64_t load, bool strict)
 {
     uint64_t bounded = load < MOST ? load : MOST;
-    uint64_t room = root(bounded * WHOLE);
+    uint64_t room = isqrt(bounded * WHOLE);
 
     return (uint32_t)((bounded + (strict ? room * 4 / 5 : room / 2) + WHOLE - 1) / WHOLE);
 }

@@ -2,7 +2,8 @@
 
 #include "base/arena.h"
 
-#define PROCESSOR 1000u /* thousandths */
+#define PROCESSOR  1000u   /* thousandths */
+#define WEIGHT_MAX 100000u /* so that the products of thousands of hosts fit */
 
 struct sight {
     const struct service_spec *spec;
@@ -73,7 +74,7 @@ static void see(struct sight *s, const struct metric_value *f)
     if (!by_cpu)
         see_requests(s, figure, f->value);
     else if (bytes_equal_str(figure, "cpu"))
-        see_cpu(s, f->value);
+        see_cpu(s, f->starting ? 0 : f->value);
 }
 
 bool work_seen(const struct service_spec *spec, const struct metric_value *figures, uint32_t n,
@@ -92,6 +93,26 @@ bool work_seen(const struct service_spec *spec, const struct metric_value *figur
     *ret_slow = sight.slow;
     arena_deinit(&mem);
     return sight.any;
+}
+
+void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling)
+{
+    uint64_t weight = busy < WEIGHT_MAX ? busy : WEIGHT_MAX;
+
+    if (!ceiling) {
+        sum->plain += busy;
+        return;
+    }
+    sum->bounded += busy;
+    sum->ceilings += weight * ceiling;
+    sum->weights += weight;
+}
+
+uint64_t work_total(const struct work_sum *sum)
+{
+    uint64_t ceiling = sum->weights ? sum->ceilings / sum->weights : 0;
+
+    return sum->plain + (sum->bounded < ceiling ? sum->bounded : ceiling);
 }
 
 struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *figures,

@@ -5,6 +5,7 @@
 #include "daemon/actor_message.h"
 #include "daemon/mesh/ingress_certs.h"
 #include "daemon/mesh/ingress_ports.h"
+#include "daemon/mesh/load_poller.h"
 #include "daemon/mesh/proxy.h"
 #include "daemon/telemetry/telemetry.h"
 #include "mesh/haproxy_config.h"
@@ -57,6 +58,7 @@ struct mesh_actor {
     kith_time second_us;  /* what is done once a second is done then */
     kith_time window_us;
     uint32_t refusals; /* since then */
+    struct load_poller poller;
     struct entry_certs papers;
     struct ingress_ports ports;
     struct buf binds; /* of the ingress, in the configuration that was loaded last */
@@ -510,6 +512,8 @@ static kith_time deadline(const struct mesh_actor *a)
         at_us = kith_time_min(at_us, a->held_us);
     if (a->start_us > clock_now_us())
         at_us = kith_time_min(at_us, a->start_us);
+    if (a->state == PROXY_UP)
+        at_us = kith_time_min(at_us, load_poller_deadline(&a->poller));
     if (a->read_us != 0)
         at_us = kith_time_min(at_us, a->read_us);
     return a->active ? kith_time_min(at_us, a->settled_us + STEERING_EVERY_MS * KITH_MS) : at_us;
@@ -532,6 +536,8 @@ static void turn(struct mesh_actor *a, bool *ret_end)
     steer(a, now_us);
     settle(a, now_us);
     every_second(a, now_us);
+    if (a->state == PROXY_UP)
+        load_poller_turn(&a->poller, &a->mesh, a->proxy, clock_now_us());
 }
 
 static void read_former(struct mesh_actor *a)

@@ -133,7 +133,8 @@ struct proxy *proxy_new(const struct proxy_config *c)
     char folder[RUNDIR_PATH_MAX];
     p->config = c;
     p->folder = mem_str(rundir_path(folder, c->data, "mesh", NULL) ? folder : c->data);
-    mkdir(p->folder, 0711);
+    if (!rundir_make(p->folder, 0711))
+        log_line(LOG_ERROR_, "mesh: cannot create %s: %s", p->folder, strerror(errno));
     chmod(p->folder, 0711);
     open_requests(p);
     struct procs_config config = {
@@ -282,6 +283,30 @@ static bool ask_master(struct proxy *p, const char *question, struct buf *ret)
     (void)proxy_socket_ask(fd, &command, PROXY_ANSWER_MS, ret);
     close(fd);
     return true;
+}
+
+int proxy_ask_master(struct proxy *p, struct bytes commands, struct buf *ret)
+{
+    int fd = proxy_socket_open(p->place, MASTER);
+    if (fd < 0)
+        return 1;
+    int r = proxy_socket_ask_all(fd, commands, PROXY_ANSWER_MS, ret);
+    close(fd);
+    return r;
+}
+
+/* See management.txt, "show proc": each line of a section begins with a pid. */
+unsigned proxy_previous_workers(struct proxy *p, long *ret, unsigned most)
+{
+    struct buf text = {0};
+    unsigned n = 0;
+    (void)proxy_ask_master(p, bytes_str("show proc\n"), &text);
+    const char *line = strstr(buf_cstr(&text), "# old workers");
+    while (n < most && line != NULL && (line = strchr(line, '\n')) != NULL &&
+           (ret[n] = strtol(++line, NULL, 10)) > 0)
+        n++;
+    buf_deinit(&text);
+    return n;
 }
 
 static void send_signal(struct proxy *p, int signal)

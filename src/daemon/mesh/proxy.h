@@ -70,6 +70,10 @@ void proxy_hurry(struct proxy *p);
 /* Commands, a line each, or more where one ends with << (proxy_socket.h); appends what it says to them. Not 0: it could
  * not be asked. */
 int proxy_ask(struct proxy *p, struct bytes commands, struct buf *ret);
+/* The same for its master process, which passes a command that begins with `@!PID ` to that worker. */
+int proxy_ask_master(struct proxy *p, struct bytes commands, struct buf *ret);
+/* The pids of the workers that reloads have replaced, and that still have connections. Returns how many. */
+unsigned proxy_previous_workers(struct proxy *p, long *ret, unsigned most);
 
 /* The number of the socket for the file that is loaded next (haproxy_config.h). */
 unsigned proxy_next_socket(const struct proxy *p);

@@ -154,18 +154,31 @@ static void take_line(struct buf *ret, struct bytes *commands)
     buf_byte(ret, '\n');
 }
 
+/* Until HAProxy closes the connection. */
+static int read_answer(int fd, int timeout_ms, struct buf *ret)
+{
+    kith_time until_us = clock_now_us() + timeout_ms * KITH_MS;
+    while (read_all(fd, ret) == 0) {
+        kith_time left_us = until_us - clock_now_us();
+        struct pollfd p = {.fd = fd, .events = POLLIN};
+        if (left_us <= 0 || poll(&p, 1, (int)(left_us / KITH_MS) + 1) == 0)
+            return 1;
+    }
+    return 0;
+}
+
 int proxy_socket_ask(int fd, struct bytes *commands, int timeout_ms, struct buf *ret)
 {
     struct buf line = {0};
     take_line(&line, commands);
     int r = send_all(fd, buf_bytes(&line));
     buf_deinit(&line);
-    kith_time until_us = clock_now_us() + timeout_ms * KITH_MS;
-    while (r == 0 && read_all(fd, ret) == 0) {
-        kith_time left_us = until_us - clock_now_us();
-        struct pollfd p = {.fd = fd, .events = POLLIN};
-        if (left_us <= 0 || poll(&p, 1, (int)(left_us / KITH_MS) + 1) == 0)
-            r = 1;
-    }
-    return r;
+    return r != 0 ? r : read_answer(fd, timeout_ms, ret);
+}
+
+int proxy_socket_ask_all(int fd, struct bytes commands, int timeout_ms, struct buf *ret)
+{
+    if (send_all(fd, commands) != 0 || shutdown(fd, SHUT_WR) != 0)
+        return 1;
+    return read_answer(fd, timeout_ms, ret);
 }

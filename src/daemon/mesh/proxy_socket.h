@@ -21,5 +21,7 @@ int proxy_socket_open(const char *folder, const char *name);
 /* As many of the commands as one line of HAProxy's holds, which are taken off the front; appends the answers. One that
  * ends with << goes alone, with the lines behind it up to an empty one. Not 0: it did not answer in time. */
 int proxy_socket_ask(int fd, struct bytes *commands, int timeout_ms, struct buf *ret);
+/* For the master's socket, which reads lines until the end of its input. */
+int proxy_socket_ask_all(int fd, struct bytes commands, int timeout_ms, struct buf *ret);
 
 #endif

@@ -1,8 +1,11 @@
 #include "daemon/metrics/needs.h"
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "metrics/store/packed_value.h"
 #include "metrics/store/window.h"
+
+#include <string.h>
 
 #define HOUR_S 3600u
 #define WEEK_S (7 * 24 * HOUR_S)
@@ -33,6 +36,37 @@ static uint64_t *values_of(const struct history *h, const struct history_series 
     return ret;
 }
 
+/* service/SERVICE/starting of instance/SERVICE/SLOT/cpu. False: the history does not have it. */
+static bool find_starting(const struct history *h, struct bytes cpu, struct history_series *ret)
+{
+    const uint8_t *name = cpu.data + strlen("instance/");
+    const uint8_t *end = memchr(name, '/', cpu.len - strlen("instance/"));
+    struct buf wanted = {0};
+    bool found = false;
+
+    buf_printf(&wanted, "service/%.*s/" METRIC_STARTING, end ? (int)(end - name) : 0, name);
+    for (uint32_t at = 0; !found && history_next(h, &at, ret);)
+        found = bytes_equal(ret->name, buf_bytes(&wanted));
+    buf_deinit(&wanted);
+    return found;
+}
+
+/* A process computes while it starts, but unlike memory it can wait for that. */
+static void omit_starts(const struct history *h, const struct history_series *of, uint64_t now_s,
+                        uint64_t *used)
+{
+    struct history_series series;
+    uint32_t n;
+
+    if (!find_starting(h, of->name, &series))
+        return;
+    uint64_t *starting = values_of(h, &series, WEEK_S, FINE_S, now_s, &n);
+
+    for (uint32_t i = 0; i < n; i++)
+        used[i] = starting[i] == METRIC_NONE ? used[i] : METRIC_NONE;
+    mem_free(starting);
+}
+
 uint64_t needs_read(const struct history *h, const struct history_series *of, uint64_t now_s)
 {
     bool cpu = bytes_equal_str(figure_of(of->name), "cpu");
@@ -42,6 +76,9 @@ uint64_t needs_read(const struct history *h, const struct history_series *of, ui
         (!cpu && !bytes_equal_str(figure_of(of->name), "memory")))
         return METRIC_NONE;
     uint64_t *used = values_of(h, of, WEEK_S, FINE_S, now_s, &n);
+
+    if (cpu)
+        omit_starts(h, of, now_s, used);
     uint64_t ret = cpu ? capacity_cpu(used, n) : capacity_memory(used, n);
 
     mem_free(used);

@@ -2,7 +2,8 @@
 #define KITH_SHELL_NEEDS_H
 /*
  * Estimates the resources that instances need from their usage in the last 7 days (metrics/forecast/capacity.h). It
- * reads the series instance/SERVICE/SLOT/cpu and .../memory.
+ * reads the series instance/SERVICE/SLOT/cpu and .../memory. The CPU of periods in which the service was starting
+ * on this host does not count.
  *
  * For services with vertical autoscaling (`scale: {cpu: ..., memory: ...}`) it runs once an hour, and reports
  * instance/SERVICE/SLOT/needs_cpu and needs_memory.

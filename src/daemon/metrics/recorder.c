@@ -99,7 +99,7 @@ static void tell(struct event_measure *m, struct metric_value *figures, const ch
 }
 
 /* All that was measured so far, and how long it lasts. */
-static void keep_for_alerts(struct recorder *r, const struct effect_metrics *e)
+static void keep_for_alerts(struct recorder *r, const struct effect_metrics *e, size_t first_usage)
 {
     struct report *next = report_new(EVENT_MEASURE);
     struct event_measure *m = &next->event.measure;
@@ -118,6 +118,8 @@ static void keep_for_alerts(struct recorder *r, const struct effect_metrics *e)
                                                       .value = p->value,
                                                       .unit = (enum figure_unit)p->unit};
     }
+    for (uint32_t i = 0; i < e->processes_n; i++)
+        figures[first_usage + USAGES * (size_t)i].starting = e->processes[i].starting;
     if (full_in != METRIC_NONE)
         tell(m, figures, "host/disk_full_in", full_in);
     if (ends_s > 0)
@@ -147,9 +149,10 @@ static void record(struct recorder *r, const struct effect_metrics *e)
                             sizeof *r->points);
     r->points_n = host_metrics_take(&r->host, now_us, r->points);
     add_lookups(r, since_us);
+    size_t first_usage = r->points_n;
     add_usage(r, e, since_us, &mem);
     add_bus(r, e, &mem);
-    keep_for_alerts(r, e);
+    keep_for_alerts(r, e, first_usage);
     for (uint32_t i = 0; i < e->figures_n; i++)
         add(r, e->figures[i].series, e->figures[i].unit, e->figures[i].value,
             e->figures[i].adds_up);

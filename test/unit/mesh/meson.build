@@ -1,4 +1,5 @@
 unit_modules = [
+    'concurrency',
     'exclusion',
     'haproxy_access',
     'haproxy_config',

@@ -1,5 +1,6 @@
 #include "control/scaling/scaling.h"
 
+#include "control/scaling/work.h"
 #include "world.h"
 
 #include "test.h"
@@ -322,6 +323,19 @@ static void what_cannot_be_is_refused(void **state)
     world_free(w);
 }
 
+static void hosts_that_share_instances_do_not_count_them_twice(void **state)
+{
+    (void)state;
+    struct work_sum sum = {0};
+
+    work_add(&sum, 1500, 2000);
+    assert_int_equal(work_total(&sum), 1500);
+    work_add(&sum, 1500, 2000);
+    assert_int_equal(work_total(&sum), 2000);
+    work_add(&sum, 700, 0); /* a host of an earlier release */
+    assert_int_equal(work_total(&sum), 2700);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -334,6 +348,7 @@ int main(void)
         cmocka_unit_test(why_says_what_it_was_decided_by),
         cmocka_unit_test(instances_get_what_they_need),
         cmocka_unit_test(what_cannot_be_is_refused),
+        cmocka_unit_test(hosts_that_share_instances_do_not_count_them_twice),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

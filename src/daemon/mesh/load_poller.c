@@ -1,0 +1,104 @@
+#include "daemon/mesh/load_poller.h"
+
+#include "mesh/haproxy_stat.h"
+#include "os/clock.h"
+
+#include <stdio.h>
+
+#define SLOW_US             KITH_SEC
+#define PREVIOUS_WORKERS_US (3 * KITH_SEC)
+#define WORKERS_MAX         200u /* as mworker-max-reloads allows */
+#define TIME_SHARE          50   /* polling takes at most one part in so many of the time */
+
+/* False: the worker has not answered. */
+static bool count_in_worker(struct mesh *m, struct proxy *p, long worker)
+{
+    struct buf commands = {0}, answer = {0};
+    struct mesh_service *s;
+    struct haproxy_stat row;
+    char prefix[32];
+    bool answered = true;
+
+    snprintf(prefix, sizeof prefix, "@!%ld ", worker);
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        if (!s->at_once || !answered)
+            continue;
+        buf_reset(&commands);
+        buf_reset(&answer);
+        haproxy_stat_ask(&commands, s, prefix);
+        answered = proxy_ask_master(p, buf_bytes(&commands), &answer) == 0;
+        for (struct bytes table = buf_bytes(&answer); haproxy_stat_next(&row, s, &table);)
+            row.server->open_before += row.open;
+    }
+    buf_deinit(&commands);
+    buf_deinit(&answer);
+    return answered;
+}
+
+static void count_in_previous_workers(struct mesh *m, struct proxy *p)
+{
+    long workers[WORKERS_MAX];
+    unsigned n = proxy_previous_workers(p, workers, WORKERS_MAX), unanswered = 0;
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, &m->services)
+        for (uint32_t i = 0; s->at_once && i < s->servers_n; i++)
+            s->servers[i].open_before = 0;
+    for (unsigned i = 0; i < n && unanswered < 2; i++) /* each blocks this thread for a second */
+        unanswered += !count_in_worker(m, p, workers[i]);
+}
+
+/* True: the service has load. */
+static bool sample_service(struct mesh_service *s, struct proxy *p, uint32_t now_ms)
+{
+    struct concurrency_sample sample = {.at_ms = now_ms,
+                                        .completed = (uint32_t)s->numbers.requests};
+    struct buf commands = {0}, answer = {0};
+    struct haproxy_stat row;
+
+    haproxy_stat_ask(&commands, s, "");
+    if (proxy_ask(p, buf_bytes(&commands), &answer) == 0) {
+        for (struct bytes table = buf_bytes(&answer); haproxy_stat_next(&row, s, &table);) {
+            concurrency_count(&sample, row.open + row.server->open_before, s->at_once);
+            sample.endpoints += row.server->wanted;
+        }
+        concurrency_add(s->concurrency, &sample);
+    }
+    buf_deinit(&commands);
+    buf_deinit(&answer);
+    return concurrency_load(s->concurrency, s->at_once, now_ms).load > 0;
+}
+
+/* The time for the next poll of a kind whose last one began at `began_us`. */
+static kith_time next_poll_us(kith_time began_us, kith_time every_us, kith_time most_us)
+{
+    kith_time affordable_us = kith_time_min((clock_now_us() - began_us) * TIME_SHARE, most_us);
+
+    return began_us + (affordable_us > every_us ? affordable_us : every_us);
+}
+
+void load_poller_turn(struct load_poller *o, struct mesh *m, struct proxy *p, kith_time now_us)
+{
+    struct mesh_service *s;
+    bool busy = false;
+
+    if (now_us < o->next_us)
+        return;
+    o->any = false;
+    TREE_FOREACH (s, mesh_services, &m->services)
+        o->any = o->any || s->at_once;
+    if (o->any && now_us >= o->previous_workers_us) {
+        count_in_previous_workers(m, p);
+        o->previous_workers_us = next_poll_us(now_us, PREVIOUS_WORKERS_US, 30 * KITH_SEC);
+        now_us = clock_now_us();
+    }
+    TREE_FOREACH (s, mesh_services, &m->services)
+        if (s->at_once && sample_service(s, p, (uint32_t)(now_us / KITH_MS)))
+            busy = true;
+    o->next_us = next_poll_us(now_us, busy ? CONCURRENCY_EVERY_MS * KITH_MS : SLOW_US, SLOW_US);
+}
+
+kith_time load_poller_deadline(const struct load_poller *o)
+{
+    return o->any ? o->next_us : KITH_NEVER;
+}

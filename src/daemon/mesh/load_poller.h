@@ -1,0 +1,21 @@
+#ifndef KITH_DAEMON_LOAD_POLLER_H
+#define KITH_DAEMON_LOAD_POLLER_H
+/*
+ * Samples the open requests of autoscaled services for mesh/concurrency.h. HAProxy logs a request only when it ends, so
+ * its counters are polled: every CONCURRENCY_EVERY_MS while there are requests, and otherwise every second. The workers
+ * that reloads have replaced keep their streams, and are polled less often. Without such a service nothing is polled.
+ */
+#include "daemon/mesh/proxy.h"
+#include "mesh/mesh.h"
+
+struct load_poller { /* a zeroed one is valid */
+    kith_time next_us, previous_workers_us;
+    bool any; /* service is scaled by requests */
+};
+
+/* Takes the samples that are due. HAProxy must be up. */
+void load_poller_turn(struct load_poller *o, struct mesh *m, struct proxy *p, kith_time now_us);
+/* KITH_NEVER: a call every second is enough. */
+kith_time load_poller_deadline(const struct load_poller *o);
+
+#endif
