@@ -5334,7 +5334,7 @@ components:
       properties:
         key: {type: string}
         value: {}
-        reason: {enum: [STATIC, DEFAULT, TARGETING_MATCH, SPLIT]}
+        reason: {enum: [STATIC, DEFAULT, TARGETING_MATCH, SPLIT, UNKNOWN]}
         variant: {type: string}
       required: [key, value, reason, variant]
       additionalProperties: false

@@ -13,7 +13,7 @@ EVERYWHERE = {"uthash", "bsd"}
 LIBRARIES = {
     "base": {"arpa"}, "wire": {"msgpack"}, "balance": {"stdatomic"},
     "pki": {"sodium", "arpa"}, "auth": {"sodium", "arpa"}, "audit": {"sodium"}, "state": {"sodium"}, "metrics/forecast": {"math"},
-    "jsonschema": {"jansson", "pcre2"},
+    "jsonschema": {"jansson", "pcre2", "float"},
     "gossip": {"zstd"}, "bus/rpc": {"jansson"},
     "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"},
     "compose": {"yaml", "jansson"},

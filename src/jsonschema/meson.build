@@ -1,5 +1,6 @@
 # JSON Schema: validation and compatibility checks.
 kith_jsonschema_sources = files(
+    'json_exact.c',
     'json_pattern.c',
     'json_schema.c',
     'json_value.c',

@@ -42,6 +42,16 @@ const struct yaml_node *flag_text_node(const char *word, struct arena *mem)
     return node;
 }
 
+const char *flag_text_fault(const char *word, struct arena *mem)
+{
+    struct yaml_node *node;
+    struct spec_errors errors;
+
+    spec_errors_init(&errors, "value", bytes_str(word), mem);
+    return yaml_parse(&node, errors.text, mem, &errors) && errors.count ? errors.list[0].what
+                                                                        : NULL;
+}
+
 const char *flag_text_kind(struct bytes text, enum flag_kind *ret)
 {
     for (enum flag_kind kind = FLAG_KIND_BOOL; kind <= FLAG_KIND_OBJECT; kind++) {
@@ -143,27 +153,6 @@ static const char *read_scalar(const char *text, enum flag_kind kind, struct fla
     return NULL;
 }
 
-/* Whether it holds a number that readers of JSON would refuse. */
-/* NOLINTNEXTLINE(misc-no-recursion): YAML_MAX_DEPTH at most */
-static bool overflows(const struct yaml_node *node, struct arena *mem)
-{
-    for (const struct yaml_node *item = node->items; item; item = item->next) {
-        if (overflows(item, mem))
-            return true;
-    }
-    if (node->kind != YAML_TEXT || !node->plain)
-        return false;
-    const char *text = arena_str(mem, node->text);
-    char *end;
-
-    errno = 0;
-    if (has_only(text, "-0123456789"))
-        (void)strtoll(text, &end, 10);
-    else
-        (void)strtod(text, &end);
-    return !*end && errno == ERANGE;
-}
-
 static const char *read_object(const struct yaml_node *node, struct flag_value *ret,
                                struct arena *mem)
 {
@@ -171,8 +160,6 @@ static const char *read_object(const struct yaml_node *node, struct flag_value *
 
     if (node->kind != YAML_MAP && node->kind != YAML_LIST)
         return "the flag is of type object: write a map or a list, such as {\"limit\": 5}";
-    if (overflows(node, mem))
-        return "a number in the value does not fit into 64 bits: put it in quotes";
     yaml_json(&json, node);
     ret->text = arena_bytes(mem, buf_bytes(&json));
     buf_deinit(&json);

@@ -15,6 +15,8 @@ struct flag_trial flag_text_rollout(const struct flag_value *value);
 
 /* A word of the command line as a node: a map or a list if it is one in YAML or JSON, else text without quotes. */
 const struct yaml_node *flag_text_node(const char *word, struct arena *mem);
+/* Why such a word is not valid YAML or JSON, in mem. NULL: it is. */
+const char *flag_text_fault(const char *word, struct arena *mem);
 
 const char *flag_text_kind(struct bytes text, enum flag_kind *ret);
 /* What it looks like. In quotes everything is a string; on, off, yes and no are bools. */

@@ -1,6 +1,7 @@
 #include "view/column.h"
 
 #include "base/traceparent.h"
+#include "jsonschema/json_exact.h"
 #include "view/rfc3339.h"
 #include "view/safe.h"
 
@@ -245,7 +246,9 @@ void column_cell(struct buf *out, const json_t *value)
 {
     size_t before = out->len;
 
-    if (json_is_string(value))
+    if (json_exact_token(value).len)
+        safe_line(out, json_exact_token(value));
+    else if (json_is_string(value))
         safe_line(out, bytes_of(json_string_value(value), json_string_length(value)));
     else if (json_is_number(value))
         cell_number(out, value);

@@ -2,6 +2,7 @@
 
 #include "flags/flag_guard.h"
 #include "flags/flag_pack.h"
+#include "jsonschema/json_exact.h"
 #include "view/flag_outcome.h"
 #include "view/rfc3339.h"
 #include "view/safe.h"
@@ -30,9 +31,8 @@ static double percent(uint32_t ppm)
 
 static json_t *typed(enum flag_kind kind, struct bytes text)
 {
-    json_t *value = kind == FLAG_KIND_STRING || !text.len
-                        ? NULL
-                        : json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL);
+    json_t *value =
+        kind == FLAG_KIND_STRING || !text.len ? NULL : json_exact_read(text, 0, /* error= */ NULL);
 
     return value ? value : text_of(text);
 }

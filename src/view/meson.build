@@ -43,10 +43,10 @@ kith_view = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_base_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, jansson, cc.find_library('m')],
+    dependencies: [kith_base_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_jsonschema_dep, jansson, cc.find_library('m')],
 )
 kith_view_dep = declare_dependency(
     link_with: kith_view,
     include_directories: kith_inc,
-    dependencies: [kith_base_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, jansson, cc.find_library('m')],
+    dependencies: [kith_base_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_jsonschema_dep, jansson, cc.find_library('m')],
 )

@@ -1,20 +1,15 @@
 #include "view/view_yaml.h"
 
+#include "jsonschema/json_exact.h"
 #include "view/safe.h"
 
 #include <string.h>
-
-static int append(const char *data, size_t len, void *out)
-{
-    buf_append(out, data, len);
-    return 0;
-}
 
 void view_json_write(struct buf *out, const json_t *value, size_t flags)
 {
     struct buf raw = {0};
 
-    json_dump_callback(value, append, &raw, flags | JSON_ENCODE_ANY | JSON_REAL_PRECISION(10));
+    json_exact_write(&raw, value, flags | JSON_REAL_PRECISION(10));
     safe_json(out, buf_bytes(&raw));
     buf_deinit(&raw);
 }
@@ -40,7 +35,7 @@ static void write_key(struct buf *out, const char *key)
         buf_str(out, key);
         return;
     }
-    json_t *text = json_string(key);
+    json_t *text = json_string_nocheck(key);
     view_json_write(out, text, 0);
     json_decref(text);
 }

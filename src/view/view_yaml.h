@@ -11,7 +11,8 @@
 /* indent: blanks before each line. Ends with a newline. */
 void view_yaml_write(struct buf *out, const json_t *value, size_t indent);
 
-/* A value as JSON text, safe for a terminal; flags as of jansson. */
+/* A value as JSON text, safe for a terminal; flags as of jansson. Reals get ten digits, so read a user's
+ * value with jsonschema/json_exact.h. */
 void view_json_write(struct buf *out, const json_t *value, size_t flags);
 
 #endif

@@ -173,6 +173,10 @@ PARSERS = {
     "profile": {WHOLE: [("stacks", 50, lambda n: '{"cpu": {%s}}' % items(n, '"t;f@ (a)": 3')),
                         ("frames", 10, lambda n: '{"cpu": {"t%s": 3}}' % each(n, ";f@ (a)"))]},
     "remote": {WHOLE: BYTES + [("addresses", 50, lambda n: "address=10.0.0.1/24\n" * n)] + prefixed("info=", JSON[:3])},
+    "json_exact": {WHOLE: [("numbers", 100, lambda n: "[%s]" % items(n, "1.@")),
+                           ("names", 100, lambda n: "{%s}" % items(n, '"\\ud800@": 1')),
+                           ("escapes", 100, lambda n: '"%s"' % ("\\u0000" * n)),
+                           ("nesting", 20, lambda n: "[" * n + "0.5" + "]" * n)]},
     "rule_run": {"rule_run_take": [("messages", 30, lambda n: "Asum(v)\n" + each(n, '{"k": 1, "n": "@", "v": 2, "t": 5}\n'))]},
     "rules": {WHOLE: [("terms", 20, lambda n: each(n, "a", " + ") + '\n{"a": 1}'), ("nesting", 2, lambda n: "(1 + " * n + "1" + ")" * n)]
               + prefixed("k\n", JSON[:3])},

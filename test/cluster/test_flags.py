@@ -49,6 +49,15 @@ def ofrep_is_answered_as_its_document_says(cluster):
         expect(code, (got, answer["errorCode"], answer["key"]), (status, code, path[1:]))
     _, answer, headers = app.call("POST", ALL, {})
     expect("all", [flag["key"] for flag in answer["flags"]], ["limit", "theme"])
+    here = cluster.peers[0]
+    here.kith("flag", "set", "beta", "false")
+    here.kith("flag", "set", "beta", "true", "users=u1")
+    wait("the rule", lambda: app.value("beta", "u1"), 20)
+    expect("a reason that OFREP has", app.call("POST", ALL + "/beta", {})[1]["reason"], "UNKNOWN")
+    expect("the same among all", app.call("POST", ALL, {})[1]["flags"][0]["reason"], "UNKNOWN")
+    here.kith("flag", "rm", "beta")
+    wait("its removal", lambda: app.value("beta") is None, 20)
+    headers = app.call("POST", ALL, {})[2]
     known = {"If-None-Match": headers["ETag"]}
     expect("the same", app.call("POST", ALL, {}, known)[0], 304)
     cluster.peers[0].kith("flag", "rm", "theme")

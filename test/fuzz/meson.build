@@ -25,6 +25,7 @@ fuzz_targets += {'profile': [kith_profiler_show_dep, kith_base_dep]}
 fuzz_targets += {'calendar': [kith_calendar_dep]}
 fuzz_targets += {'nats': [kith_base_dep, declare_dependency(sources: files('../../src/bus/nats/nats_frame.c'))]}
 fuzz_targets += {'schema': [kith_bus_rpc_dep]}
+fuzz_targets += {'json_exact': [kith_jsonschema_dep]}
 fuzz_targets += {'earn': [kith_earn_dep]}
 fuzz_targets += {'remote': [kith_remote_dep]}
 fuzz_targets += {'image': [kith_runtime_dep, kith_os_dep, kith_wire_dep, jansson, sodium, declare_dependency(sources: files(

@@ -6,10 +6,12 @@
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
 #include "client/held.h"
+#include "jsonschema/json_exact.h"
 #include "store/lookup_flag.h"
 #include "view/flag_fields.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define UNREADABLE "the lookup file of this host cannot be read"
 
@@ -76,23 +78,29 @@ static void fail(struct exchange *x, unsigned status, const char *code, const ch
         json_pack("{s:s*, s:s*, s:s}", "key", key, "errorCode", code, "errorDetails", details));
 }
 
-/* Numbers are taken as their digits: many applications count their users. False: it is something else. */
+/* Integers are taken as their digits: many applications count their users. False: it is something else. */
 static bool read_name(const json_t *value, struct bytes *ret, struct arena *mem)
 {
+    struct bytes token = json_exact_token(value);
+    json_t *plain = json_exact_approximate(value);
+    bool good = true;
+
     if (json_is_integer(value))
         *ret = bytes_str(arena_printf(mem, "%" JSON_INTEGER_FORMAT, json_integer_value(value)));
-    else if (json_is_string(value))
-        *ret = arena_bytes(mem, bytes_str(json_string_value(value)));
+    else if (json_is_string(plain))
+        *ret = arena_bytes(mem, bytes_of(json_string_value(plain), json_string_length(plain)));
+    else if (token.len && !strpbrk(arena_str(mem, token), ".eE"))
+        *ret = arena_bytes(mem, token);
     else
-        return !value || json_is_null(value);
-    return true;
+        good = !value || json_is_null(value);
+    json_decref(plain);
+    return good;
 }
 
 /* False: it cannot be read, which is the answer. */
 static bool read_context(struct exchange *x, struct flag_asker *ret)
 {
-    json_t *body =
-        x->body.len ? json_loadb((const char *)x->body.data, x->body.len, 0, NULL) : json_object();
+    json_t *body = x->body.len ? json_exact_read(buf_bytes(&x->body), 0, NULL) : json_object();
     const json_t *context = json_object_get(body, "context");
     struct bytes user = {0}, service = {0};
     bool parsed = json_is_object(body);
@@ -110,6 +118,14 @@ static bool read_context(struct exchange *x, struct flag_asker *ret)
     return good;
 }
 
+/* OFREP has no reason DEFAULT. STATIC would tell clients that the value is the same for every context. */
+static json_t *for_ofrep(json_t *value)
+{
+    if (strcmp(json_string_value(json_object_get(value, "reason")), "DEFAULT") == 0)
+        json_object_set_new(value, "reason", json_string("UNKNOWN"));
+    return value;
+}
+
 void native_ofrep_flag(struct exchange *x)
 {
     struct flag_asker who;
@@ -124,7 +140,7 @@ void native_ofrep_flag(struct exchange *x)
     else if (problem)
         fail(x, 500, /* code= */ NULL, UNREADABLE);
     else
-        native_answer(x, 200, value);
+        native_answer(x, 200, for_ofrep(value));
 }
 
 static int by_name(const void *a, const void *b)
@@ -145,7 +161,7 @@ static json_t *evaluate_all(const struct lookup_map *map, struct flag_asker *who
         qsort(names.data, names.len / sizeof(name), sizeof(name), by_name);
     for (size_t at = 0; at < names.len; at += sizeof(name)) {
         if (evaluate_in(map, bytes_str((const char *)names.data + at), who, &value) == 0)
-            json_array_append_new(list, value);
+            json_array_append_new(list, for_ofrep(value));
     }
     buf_deinit(&names);
     return list;

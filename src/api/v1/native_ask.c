@@ -3,6 +3,7 @@
 #include "api/v1/message.h"
 #include "http/session.h"
 #include "http/worker.h"
+#include "jsonschema/json_exact.h"
 #include "spec/encoding.h"
 #include "view/reply_fields.h"
 #include "wire/frame.h"
@@ -137,12 +138,6 @@ json_t *native_items(struct exchange *x, enum wire_kind kind, struct bytes paylo
     return items;
 }
 
-static int append(const char *data, size_t len, void *out)
-{
-    buf_append(out, data, len);
-    return 0;
-}
-
 /* A file is parsed into `result`. `mem` holds all that it points to. */
 struct parse {
     spec_reader *reader;
@@ -227,7 +222,7 @@ void native_answer(struct exchange *x, unsigned status, json_t *value)
 {
     struct buf *out = answer_json(x);
 
-    json_dump_callback(value, append, out, JSON_COMPACT | JSON_ENCODE_ANY);
+    json_exact_write(out, value, JSON_COMPACT);
     x->answer.status = status;
     json_decref(value);
 }

@@ -3,8 +3,8 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/tree.h"
+#include "jsonschema/json_exact.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 struct entry {
@@ -75,11 +75,9 @@ void call_cache_free(struct call_cache *c)
 static struct entry *find(struct call_cache *c, const char *function, const char *version,
                           const json_t *arguments)
 {
-    char *text = json_dumps(arguments, JSON_SORT_KEYS | JSON_COMPACT | JSON_ENCODE_ANY);
-
     buf_reset(&c->key);
-    buf_printf(&c->key, "%s@%s %s", function, version, text ? text : "");
-    free(text);
+    buf_printf(&c->key, "%s@%s ", function, version);
+    json_exact_write(&c->key, arguments, JSON_SORT_KEYS | JSON_COMPACT);
     return TREE_FIND(entry_tree, &c->all, &(struct entry){.key = buf_bytes(&c->key)});
 }
 

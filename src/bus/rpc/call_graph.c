@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/tree.h"
+#include "jsonschema/json_exact.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -62,9 +63,15 @@ static void need(struct call *c, struct call *other)
     c->missing++;
 }
 
+/* NULL: it is no string. A verbatim node (json_exact.h) may be a number. */
+static const char *text_of(const json_t *value)
+{
+    return json_exact_token(value).len ? NULL : json_string_value(value);
+}
+
 static struct call *find(struct call_graph *g, const json_t *id)
 {
-    return json_is_string(id)
+    return text_of(id)
                ? TREE_FIND(call_tree, &g->by_id, &(struct call){.id = json_string_value(id)})
                : NULL;
 }
@@ -86,15 +93,12 @@ static bool find_needs(struct call_graph *g, struct call *c, const json_t *value
     if (id) {
         struct call *other = find(g, id);
 
-        if (!other || json_object_size(value) != (at ? 2u : 1u) || (at && !json_is_string(at))) {
-            char *text = json_dumps(value, JSON_COMPACT);
-
-            buf_printf(why,
-                       other ? "%s: %s: a reference must be {\"$result\": ID}, optionally with "
-                               "\"at\": \"/PLACE\""
-                             : "%s: %s: there is no call with that id",
-                       c->id, text);
-            free(text);
+        if (!other || json_object_size(value) != (at ? 2u : 1u) || (at && !text_of(at))) {
+            buf_printf(why, "%s: ", c->id);
+            json_exact_write(why, value, JSON_COMPACT);
+            buf_str(why, other ? ": a reference must be {\"$result\": ID}, optionally with "
+                                 "\"at\": \"/PLACE\""
+                               : ": there is no call with that id");
             return false;
         }
         need(c, other);
@@ -163,7 +167,7 @@ static json_t *replace(struct call_graph *g, const json_t *value, struct buf *wh
     json_object_foreach((json_t *)(uintptr_t)value, key, member)
     {
         if (!why->len)
-            json_object_set_new(ret, key, replace(g, member, why));
+            json_object_set_new_nocheck(ret, key, replace(g, member, why));
     }
     return ret;
 }
@@ -176,8 +180,8 @@ static bool read_call(struct call_graph *g, const json_t *says, struct buf *why)
     const char *key;
     json_t *value;
 
-    *c = (struct call){.id = json_string_value(json_object_get(says, "id")),
-                       .function = json_string_value(json_object_get(says, "call")),
+    *c = (struct call){.id = text_of(json_object_get(says, "id")),
+                       .function = text_of(json_object_get(says, "call")),
                        .with = json_object_get(says, "with"),
                        .number = g->count};
     if (!c->id || !c->function) {

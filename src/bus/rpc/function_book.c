@@ -1,6 +1,7 @@
 #include "bus/rpc/function_book.h"
 
 #include "base/mem.h"
+#include "jsonschema/json_exact.h"
 #include "jsonschema/schema_change.h"
 
 #include <stdlib.h>
@@ -111,7 +112,11 @@ static bool allows(struct json_schema **schema, struct bytes text, const json_t 
         return true;
     if (!*schema)
         *schema = schema_of(text, why);
-    return *schema && json_schema_takes(*schema, value, why);
+    json_t *plain = json_exact_approximate(value);
+    bool allowed = *schema && json_schema_takes(*schema, plain, why);
+
+    json_decref(plain);
+    return allowed;
 }
 
 bool function_may_repeat(const struct known_function *f)
@@ -166,8 +171,7 @@ bool function_goes_on(const struct function_spec *old, const struct function_spe
 /* References in a schema are about itself, wherever it stands: with an id of its own they stay so. */
 static json_t *schema_for(const struct known_function *f, struct bytes text, const char *what)
 {
-    json_t *ret = text.len ? json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL)
-                           : json_true();
+    json_t *ret = text.len ? json_exact_read(text, 0, /* error= */ NULL) : json_true();
 
     if (json_is_object(ret) && !json_object_get(ret, "$id") &&
         memmem(text.data, text.len, "$ref", 4))

@@ -47,8 +47,8 @@ static int read_number(struct parser *p, struct value *ret)
     struct bytes text = p->token.text;
     struct decimal d;
 
-    if (decimal_read(&d, text)) {
-        *ret = value_number(d);
+    *ret = value_parse_number(text, p->scope->mem);
+    if (ret->kind == VALUE_NUMBER) {
         words_next(p);
         return 0;
     }
@@ -338,8 +338,8 @@ static int parse_list(struct parser *p)
             return r > 0 ? r
                          : words_refuse(
                                p, "list values must be separated by commas: [\"de\", \"at\"]");
-        if (minus)
-            values[n].number = decimal_negate(values[n].number);
+        if (minus && values[n].kind == VALUE_NUMBER)
+            values[n] = value_negate(&values[n], p->scope->mem);
         n++;
         if (!words_take(p, ","))
             break;

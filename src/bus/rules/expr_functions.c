@@ -71,19 +71,15 @@ static struct value floor_of(const struct value *args, struct arena *mem)
 
 static struct value absolute(const struct value *args, struct arena *mem)
 {
-    (void)mem;
     if (args->kind != VALUE_NUMBER)
         return none;
-    return value_number(args->number.digits < 0 ? decimal_negate(args->number) : args->number);
+    return args->number.digits < 0 ? value_negate(args, mem) : *args;
 }
 
 static struct value number(const struct value *args, struct arena *mem)
 {
-    struct decimal d;
-
-    (void)mem;
-    if (args->kind == VALUE_TEXT && decimal_read(&d, args->text))
-        return value_number(d);
+    if (args->kind == VALUE_TEXT)
+        return value_parse_number(args->text, mem);
     return args->kind == VALUE_NUMBER ? *args : none;
 }
 

@@ -199,8 +199,7 @@ static struct value change(const struct step *s, const struct value *v, struct a
     case STEP_ONE_OF:
         return value_bool(is_one_of(v, s));
     default: /* STEP_NEGATE */
-        return v->kind == VALUE_NUMBER ? value_number(decimal_negate(v->number))
-                                       : (struct value){0};
+        return value_negate(v, mem);
     }
 }
 

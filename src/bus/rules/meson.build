@@ -5,6 +5,7 @@ kith_bus_rules_sources = files(
     'expr_functions.c',
     'expr_value.c',
     'expr_words.c',
+    'numeral.c',
     'rule.c',
     'rule_fold.c',
     'rule_json.c',

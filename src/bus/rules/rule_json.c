@@ -194,7 +194,7 @@ static size_t put_utf8(uint8_t *out, uint32_t c)
     return n;
 }
 
-/* A half of a pair that has no other half becomes U+FFFD. */
+/* A half of a pair that has no other half is kept, see value_write(). */
 static size_t unescape_u(uint8_t *out, size_t *n, const uint8_t *s, size_t left)
 {
     uint32_t c = hex4(s);
@@ -208,7 +208,7 @@ static size_t unescape_u(uint8_t *out, size_t *n, const uint8_t *s, size_t left)
             used = 10;
         }
     }
-    *n += put_utf8(out + *n, c >= 0xd800 && c < 0xe000 ? 0xfffd : c);
+    *n += put_utf8(out + *n, c);
     return used;
 }
 
@@ -234,7 +234,7 @@ static struct bytes unescape(struct bytes in, struct arena *mem)
     return bytes_of(out, n);
 }
 
-/* Of a text that is well formed. A number that is out of range is none. */
+/* Of a text that is well formed. */
 static struct value make(struct bytes t, struct arena *mem)
 {
     struct value ret = {0};
@@ -256,7 +256,7 @@ static struct value make(struct bytes t, struct arena *mem)
         ret = (struct value){.kind = t.data[0] == '[' ? VALUE_LIST : VALUE_OBJECT, .text = t};
         break;
     default:
-        ret.kind = decimal_read(&ret.number, t) ? VALUE_NUMBER : VALUE_NONE;
+        ret = value_json_number(t);
     }
     return ret;
 }

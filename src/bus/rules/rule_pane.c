@@ -46,7 +46,7 @@ TREE_FUNCTIONS(held_by_time, held, by_time, compare_time)
 
 static bool has_text(const struct value *v)
 {
-    return v->kind == VALUE_TEXT || v->kind == VALUE_LIST || v->kind == VALUE_OBJECT;
+    return v->kind > VALUE_NUMBER || (v->kind == VALUE_NUMBER && v->text.len);
 }
 
 void panes_keep(struct panes *p, struct value *to, const struct value *v)

@@ -53,7 +53,7 @@ static bool read_key(struct rule_run *run, struct current *c)
         return true;
     struct value v = expr_value(run->rule->key, run->fields, NULL, &run->mem);
 
-    value_write(&text, &v);
+    value_write_key(&text, &v);
     c->key = arena_bytes(&run->mem, buf_bytes(&text));
     buf_deinit(&text);
     return v.kind != VALUE_NONE;

@@ -37,11 +37,14 @@ static void put_text(struct buf *out, struct bytes text)
 
 static void put_value(struct buf *out, const struct value *v)
 {
-    put(out, (uint64_t)v->kind << 1 | v->truth);
-    if (v->kind == VALUE_NUMBER) {
+    /* A long number is stored as a huge one is: by its text. */
+    enum value_kind kind = v->kind == VALUE_NUMBER && v->text.len ? VALUE_HUGE : v->kind;
+
+    put(out, (uint64_t)kind << 1 | v->truth);
+    if (kind == VALUE_NUMBER) {
         put_signed(out, v->number.digits);
         put_signed(out, v->number.exponent);
-    } else if (v->kind > VALUE_NUMBER) {
+    } else if (kind > VALUE_NUMBER) {
         put_text(out, v->text);
     }
 }
@@ -159,12 +162,13 @@ static bool is_whole(struct bytes json, struct arena *mem)
 {
     struct value v;
 
-    return json_value(&v, json, mem) == json.len && v.kind >= VALUE_LIST && v.text.len == json.len;
+    return json_value(&v, json, mem) == json.len &&
+           (v.kind == VALUE_LIST || v.kind == VALUE_OBJECT) && v.text.len == json.len;
 }
 
 static struct value get_value(struct reader *r, struct arena *mem)
 {
-    uint64_t kind = get_below(r, VALUE_OBJECT * 2 + 2);
+    uint64_t kind = get_below(r, VALUE_HUGE * 2 + 2);
     struct value ret = {.kind = (enum value_kind)(kind >> 1), .truth = kind & 1};
 
     if (ret.kind == VALUE_NUMBER) {
@@ -174,6 +178,11 @@ static struct value get_value(struct reader *r, struct arena *mem)
                   ret.number.digits < -DECIMAL_DIGITS_MAX ||
                   ret.number.exponent > DECIMAL_EXPONENT_MAX ||
                   ret.number.exponent < -DECIMAL_EXPONENT_MAX;
+    } else if (ret.kind == VALUE_HUGE) {
+        struct bytes text = get_text(r);
+
+        r->bad |= json_value(&ret, text, mem) != text.len ||
+                  (ret.kind != VALUE_NUMBER && ret.kind != VALUE_HUGE);
     } else if (ret.kind > VALUE_NUMBER) {
         ret.text = get_text(r);
         r->bad |= ret.kind != VALUE_TEXT && !is_whole(ret.text, mem);

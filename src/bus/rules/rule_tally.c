@@ -4,7 +4,7 @@
 static void add(struct value *sum, const struct value *v)
 {
     if (sum->kind == VALUE_NONE)
-        *sum = *v;
+        *sum = value_number(v->number);
     else if (sum->kind == VALUE_NUMBER && !decimal_add(&sum->number, sum->number, v->number))
         sum->kind = VALUE_BOOL; /* out of range, which it stays */
 }

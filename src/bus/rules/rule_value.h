@@ -4,15 +4,26 @@
  * The values of expressions, which are those of JSON. Lists and objects remain text, which rule_json.h parses when
  * their contents are accessed. A value borrows its text.
  */
+#include "base/arena.h"
 #include "bus/rules/decimal.h"
 
-enum value_kind { VALUE_NONE, VALUE_BOOL, VALUE_NUMBER, VALUE_TEXT, VALUE_LIST, VALUE_OBJECT };
+enum value_kind {
+    VALUE_NONE,
+    VALUE_BOOL,
+    VALUE_NUMBER,
+    VALUE_TEXT,
+    VALUE_LIST,
+    VALUE_OBJECT,
+    VALUE_HUGE, /* a number beyond the range of a decimal: it is passed on and compared, but not computed with */
+};
 
 struct value { /* a zeroed one is null */
     enum value_kind kind;
     bool truth;
     struct decimal number;
-    struct bytes text; /* VALUE_TEXT: without quotes and backslashes; lists, objects: JSON */
+    /* VALUE_TEXT: without quotes and backslashes. Lists, objects: JSON. Numbers: JSON too, but only for a long one
+     * (numeral.h), which `number` may hold rounded. */
+    struct bytes text;
 };
 
 /* Whether a character is one of these. */
@@ -25,6 +36,11 @@ static inline bool char_in(uint8_t c, const char *these)
 
 struct value value_text(struct bytes text);
 struct value value_number(struct decimal d);
+struct value value_json_number(struct bytes text); /* which must be one */
+/* Of a text that decimal_read() takes; null of any other. */
+struct value value_parse_number(struct bytes text, struct arena *mem);
+struct value value_negate(const struct value *v,
+                          struct arena *mem); /* null, unless it is a number */
 struct value value_bool(bool truth);
 
 bool value_equal(const struct value *a, const struct value *b); /* of two kinds: never */
@@ -32,6 +48,8 @@ bool value_equal(const struct value *a, const struct value *b); /* of two kinds:
 bool value_compare(int *ret, const struct value *a, const struct value *b);
 
 void value_write(struct buf *out, const struct value *v); /* as JSON */
+/* The same, but equal numbers have the same text. */
+void value_write_key(struct buf *out, const struct value *v);
 void value_print(struct buf *out, const struct value *v); /* the same, but texts without quotes */
 
 #endif

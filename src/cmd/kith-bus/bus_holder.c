@@ -2,6 +2,7 @@
 
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
+#include "jsonschema/json_exact.h"
 #include "wire/gen/holder.h"
 
 #include <stdio.h>
@@ -161,10 +162,10 @@ int bus_need_calls(struct bus_link *b, const json_t *request)
 
     bus_renew(b);
     for (size_t i = 0; status == KITH_DONE && i < json_array_size(calls); i++) {
-        const char *function = json_string_value(json_object_get(json_array_get(calls, i), "call"));
+        const json_t *function = json_object_get(json_array_get(calls, i), "call");
 
-        if (function)
-            status = bus_need_subject(b, bytes_str(function));
+        if (json_is_string(function) && !json_exact_token(function).len)
+            status = bus_need_subject(b, bytes_str(json_string_value(function)));
     }
     return status;
 }

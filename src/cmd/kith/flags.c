@@ -170,8 +170,10 @@ static int put(struct kith *k, const struct flag_spec *spec, bool anew)
 
 static int read_value(struct kith *k, const char *word, enum flag_kind kind, struct flag_value *ret)
 {
-    const char *wrong = flag_text_value(flag_text_node(word, &k->mem), kind, ret, &k->mem);
+    const char *wrong = kind == FLAG_KIND_OBJECT ? flag_text_fault(word, &k->mem) : NULL;
 
+    if (!wrong)
+        wrong = flag_text_value(flag_text_node(word, &k->mem), kind, ret, &k->mem);
     return wrong ? kith_usage(k, "%.60s: %s", word, wrong) : KITH_DONE;
 }
 

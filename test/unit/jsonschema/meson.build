@@ -1,4 +1,5 @@
 unit_modules = [
+    'json_exact',
     'json_schema',
     'schema_change',
 ]

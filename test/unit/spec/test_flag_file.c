@@ -59,7 +59,7 @@ static void test_mistakes_are_named(void **state)
     static const char *const cases[][2] = {
         {"type: bool", "value is missing"},
         {"value: 1, rules: [{users: [a], value: 0.5}]", "of type int"},
-        {"value: {a: [1e999]}", "does not fit"},
+        {"value: {a: [\"\\u0000\"]}", "NUL character"},
         {"value: 1, rules: [{value: 2}]", "needs a condition"},
         {"value: 1, rules: [{value: 2, users: [], services: [web]}]", "users is empty"},
         {"value: 1, rules: [{value: 2, share: 0%}]", "above 0%"},

@@ -2,6 +2,7 @@
 #include "bus/rpc/daemon/bus_caller.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
+#include "jsonschema/json_exact.h"
 #include "view/view_yaml.h"
 
 #include <stdio.h>
@@ -11,9 +12,11 @@
 static int print_result(struct kith *k, struct bytes text)
 {
     if (k->args.format == VIEW_YAML) {
-        json_t *result = json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL);
+        json_t *result = json_exact_read(text, 0, /* error= */ NULL);
 
-        object_show(k, result ? result : json_null());
+        if (!result)
+            return kith_failed("the result is not JSON: omit -o yaml to see it");
+        object_show(k, result);
     } else {
         buf_append(&k->out, text.data, text.len);
         buf_byte(&k->out, '\n');

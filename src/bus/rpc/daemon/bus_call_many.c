@@ -5,6 +5,7 @@
 #include "bus/rpc/daemon/bus_caller.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
+#include "jsonschema/json_exact.h"
 #include "view/view_yaml.h"
 
 #include <stdio.h>
@@ -25,17 +26,17 @@ struct many {
 
 static void post_step(struct many *m, const struct call_step *s)
 {
-    char *text = json_dumps(s->arguments, JSON_COMPACT | JSON_ENCODE_ANY);
+    struct buf text = {0};
 
+    json_exact_write(&text, s->arguments, JSON_COMPACT);
     call_watch_sent(&m->watches[s->number], caller_may_repeat(&m->c, s->function), ask_now());
-    caller_post(&m->c, s->function, text, m->tokens + s->number + 1);
-    free(text);
+    caller_post(&m->c, s->function, buf_cstr(&text), m->tokens + s->number + 1);
+    buf_deinit(&text);
 }
 
 static void take_result(struct many *m, const struct call_step *s, struct bytes text)
 {
-    json_error_t error;
-    json_t *result = json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, &error);
+    json_t *result = json_exact_read(text, 0, /* error= */ NULL);
 
     if (result)
         call_graph_done(m->graph, s->number, result);

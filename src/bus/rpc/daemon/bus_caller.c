@@ -2,6 +2,7 @@
 
 #include "cmd/kith/ask.h"
 #include "control/catalog/bus.h" /* BUS_ALIVE */
+#include "jsonschema/json_exact.h"
 #include "os/file.h"
 #include "spec/encoding.h"
 
@@ -142,11 +143,11 @@ bool caller_is_refused(const struct caller *c, const char *function, const struc
 json_t *caller_parse(struct kith *k, const char *text, size_t len)
 {
     json_error_t error;
-    json_t *ret = json_loadb(text, len, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
+    json_t *ret = json_exact_read(bytes_of(text, len), JSON_REJECT_DUPLICATES, &error);
 
     if (!ret)
-        kith_usage(k, "invalid JSON: %s, in column %d; in a shell write '{\"a\": 1}'", error.text,
-                   error.column);
+        kith_usage(k, "invalid JSON: %s, at byte %d; in a shell write '{\"a\": 1}'", error.text,
+                   error.position);
     return ret;
 }
 

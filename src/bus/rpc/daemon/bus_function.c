@@ -10,6 +10,7 @@
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "control/catalog/bus.h" /* BUS_ALIVE */
+#include "jsonschema/json_exact.h"
 #include "os/file.h"
 
 #include <errno.h>
@@ -108,7 +109,7 @@ extern char **environ;
 
 static int start(struct worker *w, struct job *j)
 {
-    char *text = json_dumps(j->arguments, JSON_COMPACT | JSON_ENCODE_ANY);
+    struct buf text = {0};
     char name[FUNCTION_SPEC_NAME_MAX + 1], ms[24];
 
     if (j->patient)
@@ -121,9 +122,10 @@ static int start(struct worker *w, struct job *j)
         setenv(TRACEPARENT_VARIABLE, j->trace.s, 1);
     else
         unsetenv(TRACEPARENT_VARIABLE);
-    int r = program_start(&j->program, w->argv, environ, bytes_str(text));
+    json_exact_write(&text, j->arguments, JSON_COMPACT);
+    int r = program_start(&j->program, w->argv, environ, buf_bytes(&text));
 
-    free(text);
+    buf_deinit(&text);
     j->runs = r == 0;
     w->running += j->runs;
     return r;
@@ -158,7 +160,7 @@ static void give_result(struct worker *w, const struct job *j)
     struct bytes said = trimmed(buf_bytes(&j->program.output));
     struct bytes text = said.len ? said : bytes_str("null"); /* it had nothing to say */
     json_error_t error;
-    json_t *result = json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, &error);
+    json_t *result = json_exact_read(text, 0, &error);
     const struct function_spec *s = &j->function->spec;
     struct buf why = {0};
 
@@ -255,9 +257,7 @@ static void take_call(struct worker *w, const struct nats_frame *f)
     bool patient = nats_frame_header(nats_frame_lines(f->headers), BUS_PATIENT).len > 0;
     struct buf why = {0};
     json_error_t error;
-    json_t *arguments = text.len
-                            ? json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, &error)
-                            : json_object();
+    json_t *arguments = text.len ? json_exact_read(text, 0, &error) : json_object();
 
     if (!arguments)
         buf_printf(&why, "the arguments are not JSON: %s", error.text);

@@ -3,6 +3,7 @@
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
+#include "jsonschema/json_exact.h"
 
 #include <string.h>
 
@@ -95,7 +96,7 @@ static int learn(struct kith *k, struct function_book *ret)
 
 static json_t *schema_of(struct bytes text)
 {
-    json_t *ret = json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL);
+    json_t *ret = json_exact_read(text, 0, /* error= */ NULL);
 
     return ret ? ret : json_true();
 }

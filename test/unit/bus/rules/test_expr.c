@@ -221,6 +221,24 @@ static void test_joins_are_those_of_logic(void **state)
     buf_deinit(&out);
 }
 
+static void test_long_numbers(void **state)
+{
+    (void)state;
+    static const char *const texts[][2] = {
+        {"1541815603606036481", "1541815603606036481"},
+        {"1541815603606036481 == 1541815603606036482", "false"},
+        {"1541815603606036481 < 1541815603606036482", "true"},
+        {"-1541815603606036481 > -1541815603606036482", "true"},
+        {"1541815603606036481 == 1541815603606036481.00", "true"},
+        {"1541815603606036481 in [1541815603606036482, -1541815603606036481]", "false"},
+        {"0.12345678901234567891 > 0.1234567890123456789", "true"},
+        {"abs(-18446744073709551615)", "18446744073709551615"},
+        {"text(number('0018446744073709551615'))", "\"18446744073709551615\""},
+    };
+
+    all_are(texts, sizeof(texts) / sizeof(*texts));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -229,6 +247,7 @@ int main(void)
         cmocka_unit_test(test_depth_and_length),
         cmocka_unit_test(test_time_is_bounded),
         cmocka_unit_test(test_joins_are_those_of_logic),
+        cmocka_unit_test(test_long_numbers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -39,7 +39,7 @@ static void test_fields(void **state)
     assert_int_equal(v[2].kind, VALUE_OBJECT);
     is(&v[3], "-30");
     is(&v[4], "null");
-    is(&v[5], "\"\xc3\xa4\xf0\x9f\x98\x80\\u000a\xef\xbf\xbd\"");
+    is(&v[5], "\"\xc3\xa4\xf0\x9f\x98\x80\\u000a\\ud800\"");
     assert_true(json_pick(v, fields, 1, bytes_str("[1, 2]"), &mem));
     assert_true(json_pick(v, fields, 1, bytes_str("17"), &mem));
     arena_deinit(&mem);

@@ -422,6 +422,29 @@ static void test_a_broken_state_is_refused(void **state)
     trial_end(&t);
 }
 
+static void test_long_keys_stay_apart(void **state)
+{
+    (void)state;
+    struct trial t;
+    struct rule_text text = {.key = T("id"),
+                             .first = T("kind == 'placed'"),
+                             .then = T("kind == 'paid'"),
+                             .within_ms = 60000,
+                             .sets = {{T("id"), T("first.id")}, {T("sum"), T("then.sum")}},
+                             .sets_n = 2,
+                             .make = true,
+                             .to = T("paid")};
+
+    trial_begin(&t, &text, 1);
+    trial_take(&t, 0, 1000, "{\"id\": 1541815603606036481, \"kind\": \"placed\"}");
+    trial_hand_over(&t);
+    trial_take(&t, 0, 1010, "{\"id\": 1541815603606036482, \"kind\": \"paid\", \"sum\": 1}");
+    trial_take(&t, 0, 1020, "{\"id\": 1541815603606036481.0, \"kind\": \"paid\", \"sum\": 1e999}");
+    trial_skip(&t, 100000);
+    trial_gave(&t, "paid {\"id\": 1541815603606036481, \"sum\": 1e999}\n");
+    trial_end(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -437,6 +460,7 @@ int main(void)
         cmocka_unit_test(test_sessions_are_what_a_list_says),
         cmocka_unit_test(test_a_takeover_repeats_ids),
         cmocka_unit_test(test_a_broken_state_is_refused),
+        cmocka_unit_test(test_long_keys_stay_apart),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
