@@ -229,7 +229,8 @@ static const char **chain_ids(struct fetch *f, const struct image_manifest *imag
 static int link_layers(struct fetch *f, const char *const *ids, uint32_t n)
 {
     const char *links = arena_printf(&f->mem, "%s/" IMAGES_LINKS, f->fresh);
-    mkdir(arena_printf(&f->mem, "%s/" IMAGES_LAYERS, f->store), 0700);
+    if (!rundir_make(arena_printf(&f->mem, "%s/" IMAGES_LAYERS, f->store), 0700))
+        return fetch_fail(f, "store");
     int lock = image_layers_lock(f->store);
     if (lock < 0)
         return fetch_fail(f, "store");

@@ -5,6 +5,7 @@
 #include "runner/handover.h"
 #include "runner/user.h"
 #include "runtime/pool_layout.h"
+#include "runtime/rundir.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -98,18 +99,22 @@ static int open_folder(const char *path)
     return fd;
 }
 
-static void make_all(const char *dir)
+/* False, with the errno of the first failure. */
+static bool make_all(const char *dir)
 {
+    bool made = true;
     char path[4097];
     snprintf(path, sizeof path, "%s", dir);
     umask(0);
-    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+    for (char *slash = strchr(path + 1, '/'); made && slash != NULL;
+         slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        mkdir(path, 0711);
+        made = rundir_make(path, 0711);
         *slash = '/';
     }
-    mkdir(path, 0700);
+    made = made && rundir_make(path, 0700);
     umask(022);
+    return made;
 }
 
 /* A directory that changes its owner is closed to all other users. */
@@ -118,10 +123,8 @@ static int make_folder(const char *dir, uid_t uid, gid_t gid, bool with_files, c
 {
     struct stat st;
     int fd = open_folder(dir); /* it is there but for the first time */
-    if (fd < 0) {
-        make_all(dir);
+    if (fd < 0 && make_all(dir))
         fd = open_folder(dir);
-    }
     bool failed = fd < 0 || fstat(fd, &st) < 0;
     int rc = !failed && with_files ? handover_run(fd, dir, uid, gid, why, why_size) : 0;
     if (failed ||

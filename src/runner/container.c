@@ -103,8 +103,8 @@ static int open_kept_layer(struct start *s)
     if (bytes_equal(rundir_read(dir, "version", s->mem), version))
         return 0;
     tool_remove(dir);
-    mkdir(arena_printf(s->mem, "%s/" CONTAINER_WRITABLE, s->data), 0700);
-    if (mkdir(dir, 0700) != 0 || rundir_write(dir, "version", version, /* sync= */ false) != 0)
+    if (!rundir_make(arena_printf(s->mem, "%s/" CONTAINER_WRITABLE, s->data), 0700) ||
+        mkdir(dir, 0700) != 0 || rundir_write(dir, "version", version, /* sync= */ false) != 0)
         return fail(s, CHILD_HOST, dir);
     return 0;
 }
@@ -126,8 +126,8 @@ static int make_folder(struct start *s)
 {
     struct stat root;
     clean(s);
-    mkdir(arena_printf(s->mem, "%s/boxes", s->data), 0700);
-    if (mkdir(s->box->dir, 0700) != 0 ||
+    if (!rundir_make(arena_printf(s->mem, "%s/boxes", s->data), 0700) ||
+        mkdir(s->box->dir, 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/root", s->box->dir), 0755) != 0 ||
         mkdir(arena_printf(s->mem, "%s/" CONTAINER_ETC, s->box->dir), 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/runc", s->box->dir), 0755) != 0)
@@ -137,7 +137,9 @@ static int make_folder(struct start *s)
     if (rc != 0)
         return rc;
     char *upper = writable_path(s, "upper");
-    mkdir(writable_path(s, "work"), 0755);
+    char *work = writable_path(s, "work");
+    if (!rundir_make(work, 0755))
+        return fail(s, CHILD_HOST, work);
     if (access(upper, F_OK) == 0)
         return 0;
     /* The container's / has the owner and mode of the upper one. */

@@ -208,7 +208,10 @@ static int prepare_host(struct preparation *p, const struct mount_spec *spec,
     }
     if (tool_wait((char *[]){"mkdir", "-p", "--", path, NULL}, NULL, 0) == 0)
         return 0;
-    (void)mkdir(path, 0755); /* for errno */
+    char *missing = arena_printf(p->mem, "%s", path);
+    /* For errno: where the path ends, the system call fails as the program did. */
+    while (mkdir(missing, 0755) != 0 && errno == ENOENT && strrchr(missing, '/') > missing)
+        *strrchr(missing, '/') = '\0';
     return fail(p, CHILD_HOST, "cannot create", path);
 }
 
@@ -219,7 +222,8 @@ static int unpack(struct preparation *p, const struct mount_spec *spec, char *di
     char *incoming = arena_printf(p->mem, "%s.new", dir);
     char *argv[] = {"tar",    "--extract", "--touch",     "--numeric-owner", "--force-local",
                     "--file", blob,        "--directory", incoming,          NULL};
-    mkdir(p->order->content, 0700);
+    if (!rundir_make(p->order->content, 0700))
+        return fail(p, CHILD_HOST, "cannot create", p->order->content);
     if (access(incoming, F_OK) == 0)
         tool_remove(incoming);
     if (access(blob, R_OK) != 0 || mkdir(incoming, 0755) != 0)

@@ -41,6 +41,11 @@ static int write_all(int fd, struct bytes content)
     return 0;
 }
 
+bool rundir_make(const char *dir, mode_t mode)
+{
+    return mkdir(dir, mode) == 0 || errno == EEXIST;
+}
+
 int rundir_write(const char *dir, const char *file, struct bytes content, bool sync)
 {
     char path[RUNDIR_PATH_MAX], aside[RUNDIR_PATH_MAX + 8];

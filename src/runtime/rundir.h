@@ -26,6 +26,8 @@
 
 #include <inttypes.h>
 
+#include <sys/types.h>
+
 #define RUNDIR_PATH_MAX 4096
 /* In kith-run: where it tells once that it has started: "+", or "-" and why not. A NUL behind that says that it is this
  * host's own trouble, such as a full disk. */
@@ -51,6 +53,9 @@
 
 /* Joins up to two names below a folder; false: longer than RUNDIR_PATH_MAX. */
 bool rundir_path(char out[RUNDIR_PATH_MAX], const char *dir, const char *name, const char *file);
+
+/* Creates a directory unless it exists. False, with errno: report that, since the next step would fail with ENOENT. */
+bool rundir_make(const char *dir, mode_t mode);
 
 /* Writes `file` in dir; `sync`: it survives a power cut once this returns. 0, or 1 with errno. */
 int rundir_write(const char *dir, const char *file, struct bytes content, bool sync);

@@ -37,10 +37,9 @@ def fill(folder):
 
 
 @contextlib.contextmanager
-def small_disk(cluster, peer):
-    """All of this peer's data lie on a disk of 3 MB."""
-    os.makedirs(peer.data, exist_ok=True)
-    mount = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=3m,mode=755", "kith-test", peer.data],
+def small_disk(cluster, directory, limit="size=3m"):
+    os.makedirs(directory, exist_ok=True)
+    mount = subprocess.run(["mount", "-t", "tmpfs", "-o", limit + ",mode=755", "kith-test", directory],
                            capture_output=True, check=False)
     if mount.returncode != 0:
         raise Skipped("no small disk can be mounted here (needs root)")
@@ -48,14 +47,14 @@ def small_disk(cluster, peer):
         yield
     finally:
         cluster.stop_hard()
-        subprocess.run(["umount", "--lazy", peer.data], check=False)
+        subprocess.run(["umount", "--lazy", directory], check=False)
 
 
 def full_and_roomy_again():
     """Changes are refused with the reason while the disk is full; after that they work, and survive a kill."""
     with Cluster(1, net="127.2.41") as cluster:
         peer = cluster.peers[0]
-        with small_disk(cluster, peer):
+        with small_disk(cluster, peer.data):
             on_the_small_disk(cluster, peer)
 
 
@@ -63,7 +62,7 @@ def a_full_host_is_passed_over():
     """What a host with a full disk cannot start runs elsewhere, and people read why."""
     with Cluster(2, net="127.2.42") as cluster:
         full = cluster.peers[0]
-        with small_disk(cluster, full):
+        with small_disk(cluster, full.data):
             for peer in cluster.peers:
                 peer.start()
             cluster.wait_alive(60)
@@ -80,6 +79,21 @@ def a_full_host_is_passed_over():
             told = cluster.peers[1].kith("events", "-n", "100")
             if "No space left on device" not in told:
                 raise Failed("nobody says why: " + told)
+
+
+def a_start_names_the_full_disk():
+    """A directory that cannot be created is reported as such, not as a file that is missing in it."""
+    for directory in "run", "data":
+        with Cluster(1, net="127.56.4") as cluster:
+            peer, path = cluster.peers[0], os.path.join(cluster.folder, "job.yaml")
+            with open(path, "w", encoding="utf-8") as file:
+                file.write("service: dump\njob: manual\nrun: {exec: ['true']}\n")
+            with small_disk(cluster, os.path.join(peer.data, directory), "nr_inodes=1"):
+                cluster.start().wait_alive(60)
+                peer.kith("apply", path)
+                said = peer.kith("run", "dump", "--timeout", "20s", check=False).stderr
+                if "No space left on device" not in said:
+                    raise Failed("with a full %s/: %s" % (directory, said))
 
 
 def on_the_small_disk(cluster, peer):
@@ -110,4 +124,4 @@ def on_the_small_disk(cluster, peer):
 
 
 if __name__ == "__main__":
-    sys.exit(story(full_and_roomy_again, a_full_host_is_passed_over))
+    sys.exit(story(full_and_roomy_again, a_full_host_is_passed_over, a_start_names_the_full_disk))

@@ -195,7 +195,8 @@ static int bring(struct fetch *f)
     }
     snprintf(f->layout, sizeof f->layout, "%s/layout", f->fresh);
     snprintf(f->root, sizeof f->root, "%s/root", f->fresh);
-    mkdir(f->fresh, 0700);
+    if (!rundir_make(f->fresh, 0700))
+        return fetch_fail(f, "store");
     fetch_remove(f->root);
     int rc = fill(f, &config, digest, boxed);
     if (rc == FETCH_PRESENT) {
@@ -224,7 +225,10 @@ static int fetch(struct fetch *f)
 {
     char path[PATH_MAX];
     struct image found;
-    mkdir(f->store, 0711);
+    if (!rundir_make(f->store, 0711)) {
+        fetch_say("cannot create %s: %s", f->store, strerror(errno));
+        return FETCH_HOST;
+    }
     if (!images_path(path, f->store, "ref-", f->reference, ".lock")) {
         fetch_say("the data directory's path is too long");
         return FETCH_HOST;

@@ -219,8 +219,8 @@ int routing_record(struct routing *r, const struct network_plan *plan, struct bu
     r->setup.block = plan->block;
     find_closed(r);
     network_setup_encode(&encoded, &r->setup);
-    (void)file_make_directory(r->dir, 0700);
-    int rc = rundir_write(r->dir, SETUP_FILE, buf_bytes(&encoded), /* sync= */ false);
+    int rc = file_make_directory(r->dir, 0700) != 0 ||
+             rundir_write(r->dir, SETUP_FILE, buf_bytes(&encoded), /* sync= */ false) != 0;
 
     if (rc != 0) {
         buf_printf(why, "cannot write %s/" SETUP_FILE ": %s", r->dir, strerror(errno));

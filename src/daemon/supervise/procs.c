@@ -184,8 +184,9 @@ static const char *launch(struct procs *p, const struct effect_start *e,
                           const struct run_intent *intent, const char *dir,
                           const struct lineage_found *data, bool *ret_by_host, struct arena *mem)
 {
-    mkdir(p->run, 0700);
-    mkdir(dir, 0700);
+    *ret_by_host = true;
+    if (!rundir_make(p->run, 0700) || !rundir_make(dir, 0700))
+        return arena_printf(mem, "cannot create %s: %s", dir, strerror(errno));
     int lock = rundir_lock(dir);
     *ret_by_host = lock >= 0 || errno != EWOULDBLOCK;
     if (lock < 0)
@@ -203,6 +204,8 @@ static const char *launch(struct procs *p, const struct effect_start *e,
     struct buf out = {0};
     run_intent_encode(&out, intent);
     int rc = rundir_write(dir, "intent", buf_bytes(&out), /* sync= */ true);
+    const char *failed = rc == 0 ? arena_printf(mem, "start %s", p->kith_run)
+                                 : arena_printf(mem, "write %s/intent", dir);
     buf_deinit(&out);
     struct spawned s;
     struct run_secrets secrets = secrets_of(e);
@@ -212,7 +215,7 @@ static const char *launch(struct procs *p, const struct effect_start *e,
     close(lock);
     if (rc != 0) {
         rundir_clean(dir);
-        return arena_printf(mem, "cannot start %s: %s", p->kith_run, strerror(why));
+        return arena_printf(mem, "cannot %s: %s", failed, strerror(why));
     }
     procs_watch(p, &intent->instance, dir, &s.process, s.report_fd);
     procs_instance(p, &intent->instance)->data = *data;
