@@ -108,6 +108,12 @@ def beside_a_process(cluster):
     expect("its folder", run(cluster, "plain/0", "--", "pwd")[1].endswith(b"/data/plain/0\n"), True)
 
 
+def one_after_another(cluster):
+    """Programs that have ended do not count against the host's limit of 256 sessions."""
+    for n in range(270):
+        expect("program %d" % n, run(cluster, "plain", "--", "true")[::2], (0, b""))
+
+
 def in_a_container(cluster):
     """In a container: its files and processes."""
     images.need()
@@ -142,7 +148,7 @@ def main():
     with Cluster(2, net="127.2.63") as cluster:
         cluster.start()
         cluster.wait_alive(60)
-        return story(*on(cluster, beside_a_process, in_a_container, after_a_move, who_is_wrong))
+        return story(*on(cluster, beside_a_process, one_after_another, in_a_container, after_a_move, who_is_wrong))
 
 
 finish(main)

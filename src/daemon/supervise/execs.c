@@ -36,7 +36,8 @@ struct session {
     struct buf in;
     uint64_t in_taken;
     bool in_ends, is_terminal, has_ended;
-    bool is_told; /* to end */
+    bool is_told;     /* to end */
+    bool is_reported; /* its exit status has been sent */
     int64_t status;
     uint64_t asked; /* the question that waits; 0: none */
     kith_time answer_us, asked_us;
@@ -134,6 +135,7 @@ static void answer(struct session *x)
     said.ended = is_over(x) && said.output.len == x->out[0].held.len &&
                  said.errors.len == x->out[1].held.len;
     said.status = said.ended ? x->status : 0;
+    x->is_reported = said.ended;
     exec_said_encode(&text, &said);
     r->event.exec_said = (struct event_exec_said){.request = x->asked,
                                                   .answer = arena_bytes(&r->mem, buf_bytes(&text))};
@@ -314,13 +316,21 @@ static struct session *find(const struct execs *s, const struct ulid *id)
     return x;
 }
 
-/* One that has exited stays for a while, in case its last answer was lost. */
-static bool is_full(const struct execs *s)
+/* A session stays after its exit status has been sent, in case that answer is lost, until its place is needed. */
+static bool make_room(struct execs *s)
 {
+    struct session **oldest = NULL;
     unsigned running = 0, all = 0;
-    for (const struct session *x = s->first; x != NULL; x = x->next, all++)
-        running += !x->has_ended;
-    return running >= EXECS_MAX || all >= SESSIONS_MAX;
+    for (struct session **at = &s->first; *at != NULL; at = &(*at)->next, all++) {
+        running += !(*at)->has_ended;
+        oldest = (*at)->is_reported ? at : oldest;
+    }
+    if (running >= EXECS_MAX || all < SESSIONS_MAX || oldest == NULL)
+        return running < EXECS_MAX && all < SESSIONS_MAX;
+    struct session *x = *oldest;
+    *oldest = x->next;
+    session_free(x);
+    return true;
 }
 
 /* The session of a question, or NULL: that was answered. */
@@ -330,10 +340,11 @@ static struct session *open_session(struct execs *s, const struct effect_exec *e
     struct session *x = find(s, &q->session);
     const char *why = q->argv_n == 0 && q->profile_ms == 0 && q->connect == 0 && !q->attach
                           ? "that program has ended"
-                      : is_full(s) ? "too many exec and profile sessions on this host"
-                                   : NULL;
+                          : NULL;
     if (x != NULL)
         return x;
+    if (why == NULL && !make_room(s))
+        why = "too many exec and profile sessions on this host";
     if (why == NULL) {
         x = mem_alloc(sizeof *x);
         *x = (struct session){.all = s, .id = q->session, .in_fd = -1};
