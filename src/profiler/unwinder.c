@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <link.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/stat.h>
@@ -23,11 +24,17 @@ struct named { /* libdw goes through all symbols for each question */
     UT_hash_handle hh;
 };
 
+struct mapping { /* of code in a file */
+    uint64_t begin, end, offset, device, inode;
+};
+
 struct unwinder {
     pid_t pid;
     Dwfl *dwfl;
     bool attached;
-    struct buf code; /* the lines of its maps that are about code in files */
+    struct buf code;          /* the lines of its maps that are about code in files */
+    struct mapping *mappings; /* the same lines, in the order of their addresses */
+    size_t mappings_n;
     struct named *names;
     struct arena mem;
     const struct snapshot *snapshot; /* these three are of the walk that is going on */
@@ -95,10 +102,58 @@ static void read_code(pid_t pid, struct buf *ret)
     task_file(pid, /* tid= */ 0, "maps", &maps);
     for (char *line = strtok_r((char *)buf_cstr(&maps), "\n", &rest); line;
          line = strtok_r(NULL, "\n", &rest)) {
-        if (strstr(line, " r-xp ") && strchr(line, '/'))
-            buf_str(ret, line);
+        if (strstr(line, " r-xp ") && (strchr(line, '/') || strstr(line, "[vdso]")))
+            buf_printf(ret, "%s\n", line);
     }
     buf_deinit(&maps);
+}
+
+/* A line is BEGIN-END PERMISSIONS OFFSET MAJOR:MINOR INODE PATH. */
+static void list_mappings(struct unwinder *u)
+{
+    char *text = arena_printf(&u->mem, "%s", buf_cstr(&u->code)), *rest = NULL;
+    size_t lines = 0;
+
+    for (const char *c = text; *c; c++)
+        lines += *c == '\n';
+    u->mappings = arena_array(&u->mem, lines, sizeof(*u->mappings));
+    for (char *at = strtok_r(text, "\n", &rest); at; at = strtok_r(NULL, "\n", &rest)) {
+        struct mapping *m = &u->mappings[u->mappings_n++];
+
+        m->begin = strtoull(at, &at, 16);
+        m->end = strtoull(at + 1, &at, 16);
+        m->offset = strtoull(at + strlen(" r-xp "), &at, 16);
+        m->device = strtoull(at, &at, 16) << 32;
+        m->device |= strtoull(at + 1, &at, 16);
+        m->inode = strtoull(at, NULL, 10);
+    }
+}
+
+static bool same_file(const struct mapping *a, const struct mapping *b)
+{
+    return a->device == b->device && a->inode == b->inode;
+}
+
+/* The address under which libdw knows this code; 0 if it is in no file. libdw extends a file to its last mapping, over
+ * any anonymous memory in between. That matters for V8, which maps a part of its program a second time, next to the
+ * code that it compiles. */
+static uint64_t address_in_file(const struct unwinder *u, uint64_t address)
+{
+    const struct mapping *end = u->mappings + u->mappings_n, *m = u->mappings;
+
+    while (m < end && address >= m->end)
+        m++;
+    if (m == end || address < m->begin)
+        return 0;
+    uint64_t offset = m->offset + (address - m->begin);
+    const struct mapping *whole = m;
+
+    for (const struct mapping *o = u->mappings; o < end; o++) {
+        if (o->end - o->begin > whole->end - whole->begin && offset >= o->offset &&
+            offset - o->offset < o->end - o->begin && same_file(o, m))
+            whole = o;
+    }
+    return whole->begin + (offset - whole->offset);
 }
 
 /* ---- the thread that libdw unwinds is the snapshot ---- */
@@ -147,6 +202,7 @@ struct unwinder *unwinder_new(pid_t pid)
 
     u->pid = pid;
     read_code(pid, &u->code);
+    list_mappings(u);
     u->dwfl = dwfl_begin(&files);
     if (!u->code.len || !u->dwfl || dwfl_linux_proc_report(u->dwfl, pid) != 0 ||
         dwfl_report_end(u->dwfl, NULL, NULL) != 0) {
@@ -223,10 +279,10 @@ static size_t plain_len(const char *function)
 
 static const char *look_up(struct unwinder *u, uint64_t address)
 {
-    Dwfl_Module *module = dwfl_addrmodule(u->dwfl, address);
-
     if (!unwinder_file_of(u, address))
         return "? (no file)";
+    address = address_in_file(u, address);
+    Dwfl_Module *module = dwfl_addrmodule(u->dwfl, address);
     const char *path = dwfl_module_info(module, NULL, NULL, NULL, NULL, NULL, NULL, NULL);
     const char *file = *path == '/' ? strrchr(path, '/') + 1 : "vdso", *end = strstr(file, DELETED);
     const char *function = dwfl_module_addrname(module, address);
@@ -255,6 +311,7 @@ uint64_t unwinder_file_of(struct unwinder *u, uint64_t address)
 {
     Dwarf_Addr begin = 0, end = 0;
 
+    address = address_in_file(u, address);
     dwfl_module_info(dwfl_addrmodule(u->dwfl, address), NULL, &begin, &end, NULL, NULL, NULL, NULL);
     return address >= begin && address < end ? begin : 0;
 }

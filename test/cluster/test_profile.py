@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """`kith profile` on two real hosts, of programs whose hot function is known."""
+import json
 import os
+import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
@@ -63,6 +65,21 @@ def the_hot_function_of_python_is_first(cluster):
     has(report["waits"]["stacks"], "doze (hot_program.py)")
 
 
+def compiled_javascript_is_not_blamed_on_node(cluster):
+    """V8 maps a part of its program next to the code that it compiles: that code still belongs to no file."""
+    peer, path = cluster.peers[0], os.path.join(cluster.folder, "js.yaml")
+    if not shutil.which("node"):
+        raise Skipped("node is not installed")
+    script = "setInterval(() => { let s = 0; for (let i = 0; i < 5e6; i++) s += Math.sqrt(i); return s }, 10)"
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump({"service": "js", "min_up": "2s", "run": {"exec": [shutil.which("node"), "-e", script]}}, file)
+    peer.kith("apply", path)
+    cluster.wait_healthy(60, peer=peer, services=["js"])
+    report = profile(peer, "js")
+    peer.kith("stop", "js")
+    expect("first", report["cpu"]["top"][0]["name"], "? (no file)")
+
+
 def the_daemon_of_another_host_is_profiled(cluster):
     """kithd/HOST gives text and a page; what is not there is named."""
     peer, page = cluster.peers[0], os.path.join(cluster.folder, "kithd.html")
@@ -92,7 +109,7 @@ def main():
         peer.kith("stop", "py")
         cluster.wait_healthy(60, peer=peer, services=["c"])
         return story(*on(cluster, the_hot_function_of_c_is_first, the_hot_function_of_python_is_first,
-                         the_daemon_of_another_host_is_profiled))
+                         compiled_javascript_is_not_blamed_on_node, the_daemon_of_another_host_is_profiled))
 
 
 if __name__ == "__main__":
