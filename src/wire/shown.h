@@ -19,4 +19,7 @@ static inline bool member_state_serves(enum member_state state, bool restarting)
     return state == MEMBER_STATE_ALIVE || (state == MEMBER_STATE_DEAD && restarting);
 }
 
+/* The id of the check that a host in maintenance has, and each registration on it. */
+#define NODE_MAINTENANCE_CHECK "_node_maintenance"
+
 #endif

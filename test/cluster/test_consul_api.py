@@ -335,6 +335,35 @@ def the_log_can_be_followed(cluster):
     expect("as JSON", differs({"@level": "info", "@message": str, "@module": str, "@timestamp": str}, json.loads(item)), None)
 
 
+def maintenance_is_a_check_of_the_node(cluster):
+    """It is in the very next response, as a check that belongs to no service."""
+    peer = cluster.peers[0]
+
+    def marks(path):
+        body = ask(peer, "GET", "/v1/" + path, None)[2]
+        checks = body.values() if isinstance(body, dict) else [c for item in body for c in item.get("Checks", [item])]
+        return [(c["Status"], c["Notes"]) for c in checks if c["CheckID"] == "_node_maintenance" and not c["ServiceID"]]
+
+    for name in "one", "two":
+        expect("registered", ask(peer, "PUT", "/v1/agent/service/register", {"Name": name, "Port": 80})[0], 200)
+        for enable, wanted in 5 * [("true&reason=disk", [("critical", "disk")]), ("false", [])]:
+            expect("switched", ask(peer, "PUT", "/v1/agent/maintenance?enable=" + enable, None)[0], 200)
+            for path in "agent/checks", "health/node/h1", "health/state/critical", "health/service/" + name:
+                expect(path, marks(path), wanted)
+
+
+def a_joined_host_is_a_member_at_once():
+    """agent/join responds when the member is there."""
+    with Cluster(2, net="127.56.7", secure=False) as cluster:
+        cluster.seeds = list
+        first, second = cluster.start("--insecure").peers
+        for peer in cluster.peers:
+            wait("HTTP", lambda peer=peer: get(peer, "/v1/agent/members")[0], 20)
+        expect("alone", len(ask(second, "GET", "/v1/agent/members", None)[2]), 1)
+        expect("joined", ask(second, "PUT", "/v1/agent/join/" + first.addr, None)[0], 200)
+        expect("members", sorted(m["Name"] for m in ask(second, "GET", "/v1/agent/members", None)[2]), ["h1", "h2"])
+
+
 def main():
     with Cluster(1, secure=False) as cluster:
         cluster.start("--insecure", "--datacenter", DC, "--tag", "rack=7")
@@ -344,7 +373,7 @@ def main():
                          named("events, queries and status", REST), what_is_absent_says_why, a_tag_may_be_long,
                          expressions_that_explode_are_refused,
                          answers_can_be_read_by_people,
-                         the_log_can_be_followed))
+                         the_log_can_be_followed, maintenance_is_a_check_of_the_node), a_joined_host_is_a_member_at_once)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
 #include "http/json.h"
+#include "wire/shown.h"
 
 /* Writes what is of an instance, each with its ID before it. */
 typedef void own_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
@@ -58,6 +59,8 @@ static void write_own_checks(struct buf *out, struct exchange *x, const struct c
     for (uint32_t i = 0; i < n; i++) {
         size_t from = out->len;
 
+        if (bytes_equal_str(checks[i].id, NODE_MAINTENANCE_CHECK))
+            continue; /* the host's own check has this key */
         json_text(out, checks[i].id);
         buf_byte(out, ':');
         size_t object = out->len;

@@ -1,6 +1,8 @@
 /* Consul's agent: what makes hosts members, and what makes them none. */
 #include "api/consul/consul.h"
 
+#define JOIN_WAIT_US (5 * KITH_SEC)
+
 static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     (void)kind;
@@ -8,17 +10,78 @@ static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
     answer_text(x, "text/plain; charset=utf-8", "");
 }
 
+struct joining {
+    uint32_t alive; /* members, before the request */
+    kith_time until_us;
+};
+
+/* `addr` is HOST, HOST:PORT or [HOST]:PORT. */
+static bool names_member(struct bytes addr, const struct lookup_member *m)
+{
+    size_t from = addr.len && addr.data[0] == '[', end = from + m->host.len;
+
+    return bytes_equal(addr, m->name) ||
+           (bytes_starts(bytes_of(addr.data + from, addr.len - from), m->host) &&
+            (end == addr.len || addr.data[end] == (from ? ']' : ':')));
+}
+
+/* Only the resolver knows the address of a name, so any additional member ends the wait too. */
+static uint32_t count_alive(const struct exchange *x, bool *ret_has_address)
+{
+    struct bytes addr = x->match.args[0];
+    uint32_t n = 0;
+
+    *ret_has_address = false;
+    for (const struct dir_member *m = directory_first_member(&x->hub->directory); m;
+         m = directory_next_member(m)) {
+        if (m->says.state != MEMBER_STATE_ALIVE)
+            continue;
+        n++;
+        *ret_has_address = *ret_has_address || names_member(addr, &m->says);
+    }
+    return n;
+}
+
+/* The peer joins in the background, whereas Consul's clients expect the new member in the next response. */
+static void await_member(struct exchange *x)
+{
+    const struct joining *j = x->work;
+    bool has_address;
+
+    answer_text(x, "text/plain; charset=utf-8", "");
+    if (count_alive(x, &has_address) > j->alive || has_address || x->hub->now_us >= j->until_us)
+        return;
+    x->state = EXCHANGE_PARKED;
+    x->until_us = j->until_us;
+    directory_watch(&x->hub->directory.nodes, &x->watcher);
+}
+
+static void join_begun(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    (void)kind;
+    (void)payload;
+    await_member(x);
+}
+
 void consul_agent_join(struct exchange *x)
 {
     struct join request = {.addr = x->match.args[0]};
     struct buf question = {0};
+    bool has_address;
 
+    if (x->work) {
+        await_member(x);
+        return;
+    }
     if (request.addr.len > JOIN_ADDR_MAX) {
         answer_error(x, 400, "bad_request", "an address is too long");
         return;
     }
+    struct joining *j = x->work = arena_alloc(&x->mem, sizeof(*j));
+
+    *j = (struct joining){count_alive(x, &has_address), x->hub->now_us + JOIN_WAIT_US};
     join_encode(&question, &request);
-    exchange_ask(x, WIRE_JOIN, question, done);
+    exchange_ask(x, WIRE_JOIN, question, join_begun);
 }
 
 void consul_agent_leave(struct exchange *x)

@@ -397,6 +397,7 @@ static struct lookup_member about_member(const struct endpoint_set *ep, const st
         about.checks = checks.items;
         about.checks_n = checks.n;
     }
+    maintenance_shade_member(ep, &about, mem);
     return about;
 }
 

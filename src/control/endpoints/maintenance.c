@@ -4,6 +4,7 @@
 #include "control/common/context.h"
 #include "control/endpoints/endpoint_set.h"
 #include "control/endpoints/registrar.h"
+#include "wire/shown.h"
 #include "wire/text.h"
 
 #include <string.h>
@@ -69,6 +70,7 @@ static void touch(struct endpoint_set *ep, struct context *c, const struct maint
     NAMES_FOREACH(n, &c->catalog)
     lookup_changes_service(&ep->lookups.changes, content_key(n));
     registrations_member(ep, c, &k->node);
+    lookup_changes_member(&ep->lookups.changes, &k->node);
 }
 
 static void drop(struct endpoint_set *ep, struct context *c, struct maintenance_mark *k)
@@ -127,24 +129,40 @@ const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct u
     return k ? &k->reason : NULL;
 }
 
-/* Where there is a list of checks this is one more, before all others, as in Consul. */
-static void add_check(struct lookup_endpoint *e, bool all, struct bytes reason, struct arena *mem)
+static struct bytes output_of(struct bytes reason, struct arena *mem)
 {
-    struct endpoint_check *checks = arena_array(mem, e->checks_n + 1, sizeof(*checks));
+    return bytes_str(
+        arena_printf(mem, "maintenance%s" BYTES_FMT, reason.len ? ": " : "", BYTES_ARG(reason)));
+}
+
+/* One more check, before all others, as in Consul. `registration` is empty if the whole host is marked. */
+static void add_check(const struct endpoint_check **list, uint32_t *n, struct bytes registration,
+                      struct bytes reason, struct arena *mem)
+{
+    struct endpoint_check *checks = arena_array(mem, *n + 1, sizeof(*checks));
 
     checks[0] = (struct endpoint_check){
-        .id = all ? bytes_str("_node_maintenance")
-                  : bytes_str(arena_printf(mem, "_service_maintenance:" BYTES_FMT,
-                                           BYTES_ARG(e->registration))),
-        .name = bytes_str(all ? "Node Maintenance Mode" : "Service Maintenance Mode"),
-        .health = e->health,
+        .id = bytes_str(registration.len ? arena_printf(mem, "_service_maintenance:" BYTES_FMT,
+                                                        BYTES_ARG(registration))
+                                         : NODE_MAINTENANCE_CHECK),
+        .name = bytes_str(registration.len ? "Service Maintenance Mode" : "Node Maintenance Mode"),
+        .health = ENDPOINT_HEALTH_CRITICAL,
         .notes = reason,
-        .output = e->output,
+        .output = output_of(reason, mem),
     };
-    for (uint32_t i = 0; i < e->checks_n; i++)
-        checks[i + 1] = e->checks[i];
-    e->checks = checks;
-    e->checks_n++;
+    for (uint32_t i = 0; i < *n; i++)
+        checks[i + 1] = (*list)[i];
+    *list = checks;
+    ++*n;
+}
+
+void maintenance_shade_member(const struct endpoint_set *ep, struct lookup_member *m,
+                              struct arena *mem)
+{
+    const struct bytes *reason = maintenance_of(ep, &m->id, &(struct ulid){{0}});
+
+    if (reason)
+        add_check(&m->checks, &m->checks_n, (struct bytes){0}, *reason, mem);
 }
 
 void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem)
@@ -155,10 +173,11 @@ void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e,
         return;
     e->health = ENDPOINT_HEALTH_CRITICAL;
     e->by_host = false;
-    e->output = bytes_str(
-        arena_printf(mem, "maintenance%s" BYTES_FMT, reason->len ? ": " : "", BYTES_ARG(*reason)));
+    e->output = output_of(*reason, mem);
     if (e->registration.len)
-        add_check(e, /* all= */ !find(ep, &e->node, &e->instance), *reason, mem);
+        add_check(&e->checks, &e->checks_n,
+                  find(ep, &e->node, &e->instance) ? e->registration : (struct bytes){0}, *reason,
+                  mem);
 }
 
 /* ---- own marks ---- */

@@ -16,6 +16,7 @@
 struct context;
 struct endpoint_set;
 struct lookup_endpoint;
+struct lookup_member;
 struct maintenance_mark;
 struct row;
 
@@ -36,6 +37,9 @@ const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct u
                                    const struct ulid *id);
 /* Calls the endpoint critical if it is marked. */
 void maintenance_shade(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem);
+/* Adds a critical check to a host that is marked as a whole. */
+void maintenance_shade_member(const struct endpoint_set *ep, struct lookup_member *m,
+                              struct arena *mem);
 
 /* Ends this peer's marks on what is gone. */
 void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
