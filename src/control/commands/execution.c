@@ -118,8 +118,17 @@ static void follow(struct execution *x, uint32_t k)
 
         state = work == COMMAND_STATE_DONE ? state : work;
     }
-    if (state == COMMAND_STATE_RUNNING && is_late(x, k))
-        why = bytes_str("it started, but did not take effect by its deadline");
+    bool hopeless = false;
+    struct bytes obstacle = state == COMMAND_STATE_RUNNING
+                                ? watch_obstacle(x->context, x->turn->state, &id, &hopeless, x->mem)
+                                : (struct bytes){0};
+
+    if (hopeless)
+        why = obstacle;
+    else if (state == COMMAND_STATE_RUNNING && is_late(x, k))
+        why = bytes_str(
+            arena_printf(x->mem, "it started, but did not take effect by its deadline%s" BYTES_FMT,
+                         obstacle.len ? ": " : "", BYTES_ARG(obstacle)));
     else if (state == COMMAND_STATE_RUNNING && is_undone(x))
         why = bytes_str(LEFT_OUT "it had started when another command failed");
     else if (state == COMMAND_STATE_RUNNING)

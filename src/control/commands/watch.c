@@ -206,6 +206,47 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
     return ret;
 }
 
+static struct bytes obstacle_of(const struct service *s, bool *ret_hopeless, struct arena *mem)
+{
+    const struct instance *i;
+    struct bytes reason = {0};
+    bool possible = false;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (i->state == INSTANCE_STATE_STOPPED)
+            continue;
+        const struct instance_row *says = instance_says(i, mem);
+        bool current = ulid_equal(&says->spec, &s->row.spec);
+
+        possible = possible || !current || !says->impossible;
+        if (current && i->state != INSTANCE_STATE_RUNNING && (!reason.len || says->impossible))
+            reason = says->reason;
+    }
+    *ret_hopeless = reason.len && !possible;
+    return reason.len ? bytes_str(arena_printf(mem, BYTES_FMT ": " BYTES_FMT,
+                                               BYTES_ARG(s->row.name), BYTES_ARG(reason)))
+                      : reason;
+}
+
+struct bytes watch_obstacle(const struct context *c, const struct state *state,
+                            const struct ulid *id, bool *ret_hopeless, struct arena *mem)
+{
+    struct command_row command;
+    struct bytes ret = {0};
+
+    *ret_hopeless = false;
+    if (!command_read(state, id, &command, mem))
+        return ret;
+    for (uint32_t k = 0; k < command.services_n && !*ret_hopeless; k++) {
+        const struct service *s = catalog_get(&c->catalog, &command.services[k]);
+        bool runs = s && s->known && !s->job && service_active(&c->catalog, s);
+        struct bytes one = runs ? obstacle_of(s, ret_hopeless, mem) : (struct bytes){0};
+
+        ret = *ret_hopeless || !ret.len ? one : ret;
+    }
+    return ret;
+}
+
 void watch_settle(struct watch *watch, struct context *c, struct turn *t)
 {
     uint32_t kept = 0;

@@ -40,4 +40,9 @@ void watch_event(struct watch *watch, struct context *c, const struct turn *t,
 enum command_state watch_outcome(const struct context *c, const struct state *state,
                                  const struct ulid *id, struct bytes *ret_why);
 
+/* Why a command that is RUNNING has not taken effect, as one of its instances says; in mem, and empty if none says
+ * anything. *ret_hopeless: no instance of that service can be started, and waiting does not change that. */
+struct bytes watch_obstacle(const struct context *c, const struct state *state,
+                            const struct ulid *id, bool *ret_hopeless, struct arena *mem);
+
 #endif

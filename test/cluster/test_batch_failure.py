@@ -1,0 +1,38 @@
+#!/usr/bin/python3
+"""A batch whose service does not come up names the cause."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from cluster import Cluster, expect, on, story  # noqa: E402
+
+
+def failure_of(cluster, batch):
+    path = os.path.join(cluster.folder, "batch.yaml")
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(batch)
+    done = cluster.peers[0].kith("batch", path, "--wait", timeout=90, check=False)
+    expect("exit status", done.returncode, 1)
+    return done.stdout + done.stderr
+
+
+def a_missing_program_fails_at_once(cluster):
+    """It does not wait for the deadline of an hour."""
+    said = failure_of(cluster, "commands: [{apply: {service: typo, run: {exec: [/no/such/program]}}}]")
+    expect(said, "/no/such/program" in said and "deadline" not in said, True)
+
+
+def a_passed_deadline_has_its_reason(cluster):
+    """A program that exits may do better at its next start, so the batch waits."""
+    said = failure_of(cluster, "commands: [{apply: {service: crash, run: {exec: [sh, -c, exit 3]}}, deadline: 6s}]")
+    expect(said, "by its deadline: crash: " in said, True)
+
+
+def main():
+    with Cluster(1, net="127.56.6") as cluster:
+        cluster.start().wait_alive(60)
+        return story(*on(cluster, a_missing_program_fails_at_once, a_passed_deadline_has_its_reason))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
