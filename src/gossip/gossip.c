@@ -196,6 +196,7 @@ bool gossip_identify(struct gossip *g, struct turn *t, const struct event_frame 
     }
     g->core.directed = frame->socket != SOCKET_SUB;
     if (ret->kind == PRINCIPAL_KIND_NODE) {
+        members_heard(g->core.members, &ret->id, &envelope->boot, t->wall_us);
         overlay_heard(g->overlay, t, &ret->id);
         detect_heard(g->detect, t, &ret->id, envelope->kind == WIRE_PROBE ? frame->route : 0);
         overlay_hush(g->overlay, false);

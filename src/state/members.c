@@ -267,6 +267,19 @@ void members_remembered(struct members *m, kith_time wall_us)
         n->remembered = n->member.state == MEMBER_STATE_ALIVE;
 }
 
+void members_heard(struct members *m, const struct ulid *id, const struct ulid *boot,
+                   kith_time wall_us)
+{
+    if (wall_us >= m->start_us + MEMBERS_AWAIT)
+        return;
+    const struct node *n = (const struct node *)members_get(m, id);
+
+    if (!n || !n->remembered || !n->member.row || !ulid_equal(&n->member.row->boot, boot))
+        return;
+    m->start_us = wall_us - MEMBERS_AWAIT;
+    m->due_us = kith_time_min(m->due_us, wall_us);
+}
+
 /* ---- the living ---- */
 
 static void list_alive(struct members *m, struct node *n)

@@ -9,7 +9,8 @@
  * a verdict, and `restarting` until that time. The time is by the member's own clock, but the state never lasts longer
  * than the announced duration after the announcement arrived here. A host that was itself stopped has missed the
  * announcements in the meantime. So it treats members that were alive when it stopped, and are silent now, as
- * restarting for MEMBERS_AWAIT. This covers the restart of a whole cluster.
+ * restarting for MEMBERS_AWAIT. This covers the restart of a whole cluster. It ends as soon as the host hears from a
+ * member that has kept running, since that one has the announcements.
  *
  * An isolated host considers all others dead, and spreads these verdicts when it returns. Such a verdict is usually
  * false if it is older than MEMBERS_LATE and concerns a member that was alive here the whole time. So the accused has
@@ -101,6 +102,9 @@ kith_time members_deadline_wall(const struct members *m);
 
 /* All rows of the last run have been reported. */
 void members_remembered(struct members *m, kith_time wall_us);
+/* A frame has come from this run of a member's daemon. members_overdue() reports what that changes. */
+void members_heard(struct members *m, const struct ulid *id, const struct ulid *boot,
+                   kith_time wall_us);
 
 const struct member *members_get(const struct members *m, const struct ulid *id);
 /* By ULID, else by name, of the living first; NULL: none, or several. */

@@ -35,6 +35,23 @@ def joins_dies_and_returns():
         wait("all to know the leave", lambda: all(state_of(p, victim.name) == "left" for p in cluster.running()), 30)
 
 
+def a_restarted_daemon_sees_a_death():
+    """A host that is killed right after another daemon's restart is dead there, and never `restarting`."""
+    with Cluster(3, net="127.56.5") as cluster:
+        cluster.start().wait_alive(60)
+        restarted, _, killed = cluster.peers
+        before = cluster.incarnations()
+        restarted.kill()
+        restarted.start()
+        wait("its return", lambda: cluster.incarnations() != before, 60)
+        cluster.wait_alive(60)
+        killed.kill()
+        state = wait("a verdict", lambda: {state_of(restarted, killed.name)} - {"alive", "suspect"}, 60)
+        if state != {"dead"}:
+            raise Failed("the killed host is %s" % state)
+        wait("a line in the log", lambda: named([restarted], killed.name + " is dead"), 20)
+
+
 def all_seeds_are_down_for_a_while():
     """A peer whose seeds are all down goes on trying, and joins when one comes."""
     with Cluster(3, net="127.1.2") as cluster:
@@ -123,4 +140,5 @@ def address_is_used_again():
 
 
 if __name__ == "__main__":
-    sys.exit(story(copied_folder_is_refused, address_is_used_again, joins_dies_and_returns, all_seeds_are_down_for_a_while, paused_peer_accuses_nobody))
+    sys.exit(story(copied_folder_is_refused, address_is_used_again, joins_dies_and_returns, a_restarted_daemon_sees_a_death,
+                   all_seeds_are_down_for_a_while, paused_peer_accuses_nobody))

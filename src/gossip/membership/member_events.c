@@ -127,7 +127,8 @@ void member_events_member(struct member_events *n, const struct core *core, stru
 {
     struct ulid_text text;
     bool alone = true;
-    if (now->state == before->state || now->state == MEMBER_STATE_UNKNOWN ||
+    bool overdue = before->restarting && !now->restarting;
+    if ((now->state == before->state && !overdue) || now->state == MEMBER_STATE_UNKNOWN ||
         now->state == MEMBER_STATE_SUSPECT)
         return;
     struct bytes name = core_name(core, &now->id, &text);

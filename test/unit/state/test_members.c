@@ -280,6 +280,25 @@ static void who_was_alive_when_this_peer_ended_is_expected_back(void **unused)
     view_free(&v);
 }
 
+static void a_member_that_kept_running_ends_the_wait_for_the_others(void **unused)
+{
+    (void)unused;
+    struct view v = view_new();
+    struct ulid bob = id_of(2), another_boot = id_of(99);
+
+    says(&v, 1, 1, full_member("ann", false));
+    says(&v, 2, 1, full_member("bob", false));
+    members_remembered(v.members, WALL);
+    accused(&v, 1, 1, false);
+    members_heard(v.members, &bob, &another_boot, WALL + KITH_SEC);
+    assert_false(members_overdue(v.members, WALL + KITH_SEC, &v.before));
+    assert_true(node(&v, 1)->restarting);
+    members_heard(v.members, &bob, &node(&v, 2)->row->boot, WALL + KITH_SEC);
+    assert_true(members_overdue(v.members, WALL + KITH_SEC, &v.before));
+    assert_false(node(&v, 1)->restarting);
+    view_free(&v);
+}
+
 static void a_withdrawn_verdict_gives_the_member_back(void **unused)
 {
     (void)unused;
@@ -548,6 +567,7 @@ int main(void)
         cmocka_unit_test(who_does_not_come_back_in_time_is_dead),
         cmocka_unit_test(what_was_said_long_ago_or_by_a_wrong_clock_does_not_last),
         cmocka_unit_test(who_was_alive_when_this_peer_ended_is_expected_back),
+        cmocka_unit_test(a_member_that_kept_running_ends_the_wait_for_the_others),
         cmocka_unit_test(what_all_know_is_what_the_oldest_knows_that_may_be_back),
         cmocka_unit_test(addresses_of_an_unknown_role_are_left_out),
         cmocka_unit_test(a_withdrawn_verdict_gives_the_member_back),
