@@ -324,10 +324,21 @@ static bool is_sealed_again_in_vain(const struct row *winner, const struct row *
     return known;
 }
 
+/* Hosts that a new member greets at the same time each admit it, and the rows differ only in who did so, and when. */
+static bool is_same_admission(const struct row *a, const struct row *b, struct arena *mem)
+{
+    struct admission_row x, y;
+    struct wire_error err;
+
+    return a->table == TABLE_ID_ADMISSION && admission_row_decode(&x, a->value, mem, &err) == 0 &&
+           admission_row_decode(&y, b->value, mem, &err) == 0 && x.revoked == y.revoked &&
+           x.certificate.len && bytes_equal(x.certificate, y.certificate);
+}
+
 bool row_conflicts(const struct row *winner, const struct row *loser, struct arena *mem)
 {
     if (!keeps_conflicts(winner) || row_same_content(winner, loser) ||
-        is_sealed_again_in_vain(winner, loser, mem))
+        is_sealed_again_in_vain(winner, loser, mem) || is_same_admission(winner, loser, mem))
         return false;
     return !knew(winner, loser, mem);
 }

@@ -5,6 +5,7 @@
 #include "state/table.h"
 #include "test.h"
 #include "wire/gen/bridge.h"
+#include "wire/gen/trust.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -449,6 +450,46 @@ static void a_lease_follows_on_a_deleted_one(void **unused)
     state_free(other);
 }
 
+/* Two hosts write them, and neither knows of the other. */
+static bool admissions_conflict(struct admission_row first, struct admission_row second)
+{
+    struct row rows[2] = {{.table = TABLE_ID_ADMISSION, .flags = ROW_UNSEEN, .origin = id_of(1)},
+                          {.table = TABLE_ID_ADMISSION, .flags = ROW_UNSEEN, .origin = id_of(2)}};
+    struct arena mem = {0};
+    struct buf a = {0}, b = {0};
+
+    admission_row_encode(&a, &first);
+    admission_row_encode(&b, &second);
+    rows[0].value = buf_bytes(&a);
+    rows[1].value = buf_bytes(&b);
+    bool ret = row_conflicts(&rows[0], &rows[1], &mem);
+
+    buf_deinit(&a);
+    buf_deinit(&b);
+    arena_deinit(&mem);
+    return ret;
+}
+
+static void two_hosts_that_admit_the_same_member_do_not_conflict(void **unused)
+{
+    (void)unused;
+    struct admission_row first = {.id = id_of(3),
+                                  .kind = PRINCIPAL_KIND_NODE,
+                                  .certificate = bytes_str("one"),
+                                  .admitted_by = id_of(1),
+                                  .admitted_ms = 1000};
+    struct admission_row second = first;
+
+    second.admitted_by = id_of(2);
+    second.admitted_ms = 1001;
+    assert_false(admissions_conflict(first, second));
+    second.revoked = true;
+    assert_true(admissions_conflict(first, second));
+    second.revoked = false;
+    second.certificate = bytes_str("another");
+    assert_true(admissions_conflict(first, second));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -464,6 +505,7 @@ int main(void)
         cmocka_unit_test(no_clock_brings_back_what_was_decided_before),
         cmocka_unit_test(what_a_wrong_clock_stamped_is_as_old_as_it_is),
         cmocka_unit_test(a_lease_follows_on_a_deleted_one),
+        cmocka_unit_test(two_hosts_that_admit_the_same_member_do_not_conflict),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
