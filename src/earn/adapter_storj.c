@@ -36,12 +36,19 @@ static void look_at_scores(struct poll *p, struct bytes audit)
                   {"suspensionScore", "suspension", 90},
                   {"onlineScore", "online", 90}};
     struct bytes name = raw_text(poll_member(p, audit, "satelliteName"), &p->mem);
+    enum { SCORES = sizeof(scores) / sizeof(*scores) };
+    money all[SCORES] = {0};
+    bool known[SCORES], rated = false;
 
-    for (size_t i = 0; i < sizeof(scores) / sizeof(*scores); i++) {
-        money ppm = 0;
+    for (size_t i = 0; i < SCORES; i++) {
+        known[i] = poll_add(p, &all[i], audit, scores[i].field, 6);
+        rated = rated || all[i] != 0;
+    }
+    /* The node reports only zeros for a satellite that has not rated it yet. */
+    for (size_t i = 0; rated && i < SCORES; i++) {
+        money ppm = all[i];
 
-        if (poll_add(p, &ppm, audit, scores[i].field, 6) && ppm >= 0 &&
-            ppm < (money)scores[i].percent * 10000)
+        if (known[i] && ppm >= 0 && ppm < (money)scores[i].percent * 10000)
             poll_remark(p, NODE_AT_RISK,
                         arena_printf(&p->mem, "its %s score at " BYTES_FMT " is down to %d.%d %%",
                                      scores[i].name, BYTES_ARG(name), (int)ppm / 10000,

@@ -85,6 +85,20 @@ static void test_storj_tells_of_disqualification(void **state)
     assert_string_equal(p.reading.remark, "eu1:7777 has disqualified it");
 }
 
+static void test_storj_without_scores_is_not_at_risk(void **state)
+{
+    (void)state;
+    begin(PROTOCOL_STORJ);
+    answer("/api/sno/", 200,
+           "{'nodeID':'12ab','satellites':[{'url':'eu1:7777'}],'diskSpace':{'used':0}}");
+    answer(
+        "/api/sno/satellites", 200,
+        "{'egressSummary':0,'audits':[{'auditScore':0,'suspensionScore':0,'onlineScore':0,'satelliteName':'eu1'}]}");
+    assert_int_equal(p.reading.health, NODE_HEALTHY);
+    storj("'disqualified':null", "0", "[]");
+    assert_int_equal(p.reading.health, NODE_AT_RISK);
+}
+
 #define INVOICE(issuer, platform, day, amount, status)                                             \
     "{'issuerId':'" issuer "','paymentPlatform':'erc20-" platform "','timestamp':'2026-" day       \
     "T10:00:00.1Z','amount':'" amount "','status':'" status "'}"
@@ -185,6 +199,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_storj_has_cents_and_millionths),
         cmocka_unit_test(test_storj_tells_of_disqualification),
+        cmocka_unit_test(test_storj_without_scores_is_not_at_risk),
         cmocka_unit_test(test_golem_counts_its_accepted_invoices_in_real_glm),
         cmocka_unit_test(test_streamr_reads_the_contract),
         cmocka_unit_test(test_grass_has_points),
