@@ -128,6 +128,19 @@ def services_have_rights(cluster):
         refused("to hear others' orders", shop, lambda: shop.subscribe("orders.>"))
         refused("an order by the till", till, lambda: till.publish("orders.new", b"forged"))
         refused("answers for the shop", till, lambda: till.subscribe("_INBOX.shop.>"))
+        replies_are_limited(servers[0], seed, authority, till)
+
+
+def replies_are_limited(server, seed, authority, till):
+    """One for each request, as the manual says."""
+    with Nats(server, seed, authority) as caller:
+        caller.publish("orders.new", b"", reply="_INBOX.other.1")
+        caller.flush()
+        while till.next().reply != "_INBOX.other.1":
+            pass
+    till.publish("_INBOX.other.1", b"")
+    till.flush()
+    refused("a second reply", till, lambda: till.publish("_INBOX.other.1", b""))
 
 
 def created(server, seed, authority):
