@@ -72,6 +72,11 @@ static const struct schema_key receiver_keys[] = {
      .type = SCHEMA_TEXT,
      .max = ALERT_RECEIVER_WEBHOOK_MAX,
      .offset = offsetof(struct alert_receiver, webhook)},
+    {.name = "alertmanager",
+     .example = "alertmanager: http://10.0.0.9:9093",
+     .type = SCHEMA_TEXT,
+     .max = ALERT_RECEIVER_ALERTMANAGER_MAX,
+     .offset = offsetof(struct alert_receiver, alertmanager)},
     {.name = "mail",
      .example = "mail: ops@example.org",
      .type = SCHEMA_TEXT,
@@ -115,16 +120,24 @@ static bool is_mail(struct bytes text)
 static void check_receiver(struct schema_context *c, const struct yaml_node *map,
                            const struct alert_receiver *r)
 {
-    if (r->kept && (r->webhook.len || r->mail.len))
+    int addresses = !!r->webhook.len + !!r->mail.len + !!r->alertmanager.len;
+
+    if (r->kept && addresses)
         spec_error(
             c->errors, map->at,
             "receivers: kept keeps the current address: remove either kept or the new address");
-    else if (!r->kept && !r->webhook.len == !r->mail.len)
+    else if (!r->kept && addresses != 1)
         spec_error(c->errors, map->at,
-                   "receivers: each receiver needs either a webhook or a mail address");
+                   "receivers: each receiver needs one of webhook, mail and alertmanager");
     if (r->webhook.len && !is_url(r->webhook))
         spec_error(c->errors, yaml_get(map, "webhook")->at,
                    "receivers.webhook: must start with http:// or https:// and contain no spaces");
+    if (r->alertmanager.len &&
+        (!is_url(r->alertmanager) || memchr(r->alertmanager.data, '?', r->alertmanager.len) ||
+         memchr(r->alertmanager.data, '#', r->alertmanager.len)))
+        spec_error(
+            c->errors, yaml_get(map, "alertmanager")->at,
+            "receivers.alertmanager: must start with http:// or https:// and contain no space, ? or #");
     if (r->mail.len && !is_mail(r->mail))
         spec_error(c->errors, yaml_get(map, "mail")->at,
                    "receivers.mail: write one address, NAME@HOST");
@@ -242,6 +255,8 @@ static void write_receiver(struct buf *out, const struct alert_receiver *r)
     buf_str(out, r->severity == ALERT_SEVERITY_CRITICAL ? ", severity: critical}" : "}");
     if (r->webhook.len)
         buf_printf(out, " # a webhook at " BYTES_FMT, BYTES_ARG(r->webhook));
+    if (r->alertmanager.len)
+        buf_printf(out, " # Alertmanager at " BYTES_FMT, BYTES_ARG(r->alertmanager));
     buf_byte(out, '\n');
 }
 

@@ -60,6 +60,7 @@ static const struct {
     {"service/*/backup_failed", FIGURE_UNIT_COUNT},
     {"service/*/backup_overdue", FIGURE_UNIT_COUNT},
     {"service/*/growing", FIGURE_UNIT_COUNT},
+    {"receiver/*/failing", FIGURE_UNIT_COUNT},
     {"queue/*/waiting", FIGURE_UNIT_COUNT},
     {"queue/*/taken", FIGURE_UNIT_COUNT},
     {"queue/*/dead", FIGURE_UNIT_COUNT},

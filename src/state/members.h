@@ -64,6 +64,7 @@ struct members;
 #define FEATURE_STACKS      4 /* table stack, rules on stacks */
 #define FEATURE_CROSSING    3 /* topic_message.abroad */
 #define FEATURE_RENEWALS    4 /* message confirm_renewal, keys_ask.ending */
+#define FEATURE_RECEIVERS   4 /* alert_receiver.alertmanager */
 #define FEATURE_HTTPS       4 /* table certificate, the row `https` */
 #define FEATURE_INGRESS     4 /* the row `ingress`, more characters in ingress paths */
 #define FEATURE_NAME_LEASES 4 /* claim_lease.name_key */

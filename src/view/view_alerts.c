@@ -5,6 +5,8 @@
 #include "view/safe.h"
 #include "view/view_yaml.h"
 
+#include <string.h>
+
 #define TEXT_MAX 10u /* alerts whose texts a chat shows */
 
 static const char *state_of(const struct alert_info *a)
@@ -50,6 +52,72 @@ void view_alerts_webhook(struct buf *out, const struct alert_list *list)
 
     view_json_write(out, all, JSON_COMPACT);
     json_decref(all);
+    buf_deinit(&text);
+}
+
+/* ---- for Alertmanager ---- */
+
+static void set_text(json_t *object, const char *name, struct bytes text)
+{
+    if (text.len)
+        json_object_set_new(object, name, json_stringn((const char *)text.data, text.len));
+}
+
+/* Names the subject by its kind, so that routes can match on a service or a host. */
+static void set_subject_label(json_t *labels, const struct alert_info *a)
+{
+    static const struct {
+        const char *prefix, *label;
+    } kinds[] = {{"service/", "service"}, {"instance/", "service"}, {"member/", "host"},
+                 {"host/", "host"},       {"kith/", "host"},        {"volume/", "volume"},
+                 {"queue/", "queue"},     {"stream/", "stream"}};
+    const uint8_t *slot = a->subject.len ? memchr(a->subject.data, '/', a->subject.len) : NULL;
+    struct bytes name =
+        slot ? bytes_of(a->subject.data, (size_t)(slot - a->subject.data)) : a->subject;
+
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (bytes_starts(a->series, bytes_str(kinds[i].prefix)))
+            set_text(labels, kinds[i].label, name);
+    }
+}
+
+static json_t *postable_alert(const struct alert_info *a, const struct ulid *cluster,
+                              int64_t now_ms)
+{
+    json_t *labels = json_pack("{ss ss}", "cluster", ulid_text(cluster).s, "severity",
+                               a->severity == ALERT_SEVERITY_CRITICAL ? "critical" : "warning");
+    json_t *annotations = json_object();
+    int64_t ends_ms = a->over_ms ? a->over_ms : now_ms + ALERTS_VALID_MS;
+    /* The times come from different clocks, and Alertmanager rejects an end before the start. */
+    int64_t starts_ms = a->since_ms < ends_ms ? a->since_ms : ends_ms;
+
+    set_text(labels, "alertname", a->rule);
+    set_text(labels, "alert_id", a->id);
+    set_text(labels, "subject", a->subject);
+    set_subject_label(labels, a);
+    set_text(annotations, "summary", a->text);
+    set_text(annotations, "description", a->advice);
+    return json_pack("{so so ss ss}", "labels", labels, "annotations", annotations, "startsAt",
+                     rfc3339_text(starts_ms).s, "endsAt", rfc3339_text(ends_ms).s);
+}
+
+void view_alerts_alertmanager(struct buf *out, const struct alert_list *list,
+                              const struct ulid *cluster, int64_t now_ms)
+{
+    json_t *alerts = json_array();
+    struct buf text = {0};
+
+    for (uint32_t i = 0; i < list->alerts_n; i++)
+        json_array_append_new(alerts, postable_alert(&list->alerts[i], cluster, now_ms));
+    if (list->more) {
+        buf_printf(&text, "%u more alerts are firing, and are only counted", list->more);
+        struct alert_info more = {
+            .rule = bytes_str("more"), .since_ms = now_ms, .text = buf_bytes(&text)};
+
+        json_array_append_new(alerts, postable_alert(&more, cluster, now_ms));
+    }
+    view_json_write(out, alerts, JSON_COMPACT);
+    json_decref(alerts);
     buf_deinit(&text);
 }
 

@@ -258,8 +258,9 @@ struct effect_audit {
 
 struct effect_notify {
     uint64_t number;
-    struct bytes webhook, mail; /* one of the two */
-    struct bytes alerts;        /* struct alert_list, encoded */
+    struct bytes webhook, mail, alertmanager; /* one of the three */
+    struct bytes alerts;                      /* struct alert_list, encoded */
+    struct ulid cluster;
 };
 
 /* An instance by one of its ports. */

@@ -214,6 +214,8 @@ static const struct wire_field effect_notify_fields[] = {
     TABLE_FIELD(effect_notify, 2, webhook, STR, .secret = true),
     TABLE_FIELD(effect_notify, 3, mail, STR),
     TABLE_FIELD(effect_notify, 4, alerts, BYTES),
+    TABLE_FIELD(effect_notify, 5, alertmanager, STR, .secret = true),
+    TABLE_FIELD(effect_notify, 6, cluster, ULID),
 };
 TABLE(effect_notify);
 

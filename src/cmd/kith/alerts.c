@@ -209,10 +209,13 @@ static int show_rules(struct kith *k)
     status = kith_print(k);
     for (uint32_t i = 0; i < list->receivers_n && status == KITH_DONE; i++) {
         const struct alert_receiver *r = &list->receivers[i];
-        struct bytes where = r->mail.len ? r->mail : r->webhook;
+        struct bytes where = r->mail.len ? r->mail : r->webhook.len ? r->webhook : r->alertmanager;
+        const char *how = r->mail.len      ? "by mail to"
+                          : r->webhook.len ? "at"
+                                           : "the Alertmanager at";
 
-        kith_tell("notifying " BYTES_FMT ", %s " BYTES_FMT, BYTES_ARG(r->name),
-                  r->mail.len ? "by mail to" : "at", BYTES_ARG(where));
+        kith_tell("notifying " BYTES_FMT ", %s " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(r->name), how,
+                  BYTES_ARG(where), r->problem.len ? "; failing: " : "", BYTES_ARG(r->problem));
     }
     if (!list->receivers_n && status == KITH_DONE)
         kith_tell("no notifications are sent: there are no receivers");

@@ -4,6 +4,7 @@
 #include "base/name_index.h"
 #include "control/alerts/alert_list.h"
 #include "control/alerts/misnamed.h"
+#include "control/alerts/receivers.h"
 #include "control/alerts/rules.h"
 #include "control/common/context.h"
 #include "wire/text.h"
@@ -96,7 +97,7 @@ static struct bytes without_secrets(struct bytes url)
 {
     size_t len = 0, slashes = 0, from = 0;
 
-    while (len < url.len && slashes < 3) {
+    while (len < url.len && slashes < 3 && url.data[len] != '?' && url.data[len] != '#') {
         slashes += url.data[len] == '/';
         if (slashes == 2 && !from)
             from = len + 1;
@@ -126,6 +127,8 @@ void alert_answer_rules(struct turn *t, const struct incoming *in)
     for (uint32_t i = 0; i < set.receivers_n; i++) {
         receivers[i] = set.receivers[i];
         receivers[i].webhook = without_secrets(receivers[i].webhook);
+        receivers[i].alertmanager = without_secrets(receivers[i].alertmanager);
+        receivers[i].problem = receivers_problem(t, receivers[i].name, &set.mem);
     }
     alert_rule_list_encode(
         &out, &(struct alert_rule_list){.rules = set.rules,
@@ -293,18 +296,22 @@ void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
 }
 
 /* Of what whoever writes YAML cannot get wrong, but a program can. */
-static const char *what_is_wrong(const struct alert_rules *rules, struct arena *mem)
+static const char *what_is_wrong(const struct context *c, const struct alert_rules *rules,
+                                 struct arena *mem)
 {
     struct name_index names = {0};
 
     for (uint32_t i = 0; i < rules->receivers_n; i++) {
         const struct alert_receiver *r = &rules->receivers[i];
+        struct bytes url = r->webhook.len ? r->webhook : r->alertmanager;
 
-        if (!r->webhook.len == !r->mail.len)
-            return "a receiver needs a webhook or a mail address";
-        if (r->webhook.len && !bytes_starts(r->webhook, bytes_str("http://")) &&
-            !bytes_starts(r->webhook, bytes_str("https://")))
-            return "a webhook must begin with http:// or https://";
+        if (!!r->webhook.len + !!r->mail.len + !!r->alertmanager.len != 1)
+            return "a receiver needs one of webhook, mail and alertmanager";
+        if (url.len && !bytes_starts(url, bytes_str("http://")) &&
+            !bytes_starts(url, bytes_str("https://")))
+            return "a receiver's URL must begin with http:// or https://";
+        if (r->alertmanager.len && members_feature(c->catalog.members) < FEATURE_RECEIVERS)
+            return "some hosts run a version that cannot notify Alertmanager: upgrade them first";
         if (r->mail.len && (r->mail.data[0] == '-' || !memchr(r->mail.data, '@', r->mail.len)))
             return "a mail address must be NAME@HOST";
         for (uint32_t k = 0; k < i; k++) {
@@ -338,9 +345,11 @@ static struct bytes keep_receivers(const struct turn *t, struct alert_rules *rul
             if (found) {
                 all[i].webhook = arena_bytes(mem, set.receivers[k].webhook);
                 all[i].mail = arena_bytes(mem, set.receivers[k].mail);
+                all[i].alertmanager = arena_bytes(mem, set.receivers[k].alertmanager);
             }
         }
         all[i].kept = false;
+        all[i].problem = (struct bytes){0};
         if (!found)
             missing = all[i].name;
     }
@@ -361,9 +370,9 @@ void alert_put_rules(struct context *c, struct turn *t, const struct incoming *i
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else if ((missing = keep_receivers(t, &request.rules, &mem)).len)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
-                  "there is no receiver " BYTES_FMT " to keep: give its webhook or mail address",
+                  "there is no receiver " BYTES_FMT " to keep: give its address",
                   BYTES_ARG(missing));
-    else if ((wrong = what_is_wrong(&request.rules, &mem)))
+    else if ((wrong = what_is_wrong(c, &request.rules, &mem)))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", wrong);
     else if (is_ready(c, t, in))
         reply(t, in,

@@ -2,8 +2,11 @@
 
 #include "base/mem.h"
 #include "base/volume_names.h"
+#include "control/alerts/alert_rows.h"
 #include "control/alerts/evaluator.h"
 #include "control/alerts/heal_rows.h"
+#include "control/alerts/receivers.h"
+#include "control/alerts/rules.h"
 #include "control/alerts/shared_user.h"
 #include "control/audit/audit.h"
 #include "control/catalog/bus.h"
@@ -315,6 +318,24 @@ static void tell_realms(struct gathering *g, const struct context *c, const stru
     }
 }
 
+static void tell_receivers(struct gathering *g, const struct catalog *c, const struct turn *t)
+{
+    struct rule_set set = {0};
+
+    if (!place_coordinates(c, &cluster) ||
+        !state_first(t->state, TABLE_ID_ALERT, bytes_str(ALERT_PREFIX_TURN)))
+        return;
+    rules_load(&set, t->state);
+    for (uint32_t i = 0; i < set.receivers_n; i++) {
+        struct bytes name = set.receivers[i].name, why = receivers_problem(t, name, g->mem);
+
+        tell(g, arena_printf(g->mem, "receiver/" BYTES_FMT "/failing", BYTES_ARG(name)),
+             why.len ? ONE : 0, FIGURE_UNIT_COUNT);
+        g->figures[g->count - 1].why = why;
+    }
+    rules_deinit(&set);
+}
+
 /* One host of each side of a partition reports it. */
 static bool lacks_majority(const struct catalog *c)
 {
@@ -332,7 +353,7 @@ const struct metric_value *facts_now(const struct facts *f, const struct context
                                      const struct turn *t, struct arena *mem, uint32_t *ret_n)
 {
     uint32_t measured = is_fresh(f, t) ? f->measured_n : 0;
-    size_t room = measured + OF_DAEMON + OF_BUS + UNMENDED_MAX + REALMS_MAX +
+    size_t room = measured + OF_DAEMON + OF_BUS + UNMENDED_MAX + REALMS_MAX + RECEIVERS_MAX +
                   c->audit->breaks.count + OF_SERVICE * (size_t)c->catalog.known +
                   OF_VOLUME * (size_t)c->catalog.volumes.count + members_dead(c->catalog.members);
     struct gathering g = {.figures = arena_array(mem, room, sizeof(*g.figures)), .mem = mem};
@@ -359,6 +380,7 @@ const struct metric_value *facts_now(const struct facts *f, const struct context
     tell_members(&g, &c->catalog);
     tell_unmended(&g, &c->catalog, t->state);
     tell_realms(&g, c, t);
+    tell_receivers(&g, &c->catalog, t);
     *ret_n = g.count;
     return g.figures;
 }

@@ -5,6 +5,7 @@
 #include "control/alerts/rules.h"
 #include "control/common/context.h"
 #include "state/hash.h"
+#include "wire/text.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -46,6 +47,23 @@ static struct alert_turn_row turn_of(const struct turn *t, struct bytes receiver
     return row;
 }
 
+struct bytes receivers_problem(const struct turn *t, struct bytes receiver, struct arena *mem)
+{
+    struct alert_turn_row row = turn_of(t, receiver, mem);
+
+    /* Earlier versions record no reason. */
+    return row.failed && !row.why.len ? bytes_str("the last notification failed") : row.why;
+}
+
+static bool is_backing_off(const struct turn *t, const struct alert_turn_row *row, uint32_t hosts)
+{
+    kith_time pause_us = RECEIVERS_RETRY_MIN;
+
+    for (uint32_t i = hosts; i < row->failed && pause_us < RECEIVERS_RETRY_MAX; i++)
+        pause_us = kith_time_min(2 * pause_us, RECEIVERS_RETRY_MAX);
+    return row->failed >= hosts && t->wall_us / KITH_MS - pause_us / KITH_MS < row->at_ms;
+}
+
 static bool is_my_turn(const struct context *c, const struct turn *t, struct bytes receiver,
                        const struct alert_turn_row *row)
 {
@@ -59,9 +77,7 @@ static bool is_my_turn(const struct context *c, const struct turn *t, struct byt
         alive++;
         before += hash64_pair(receiver, ulid_bytes(&m->id)) > own;
     }
-    if (row->failed >= alive && t->wall_us / KITH_MS < row->at_ms + RECEIVERS_RETRY / KITH_MS)
-        return false;
-    return alive && row->turn % alive == before;
+    return alive && row->turn % alive == before && !is_backing_off(t, row, alive);
 }
 
 /* ---- what is new to a receiver ---- */
@@ -75,41 +91,60 @@ static const struct alert_told *told_to(const struct alert_told_row *row, struct
     return NULL;
 }
 
-/* What somebody looks after needs no other; the end of it is told to whom its begin was. */
-static bool is_news(const struct turn *t, const struct alert_receiver *to, const struct alert *one,
-                    const struct alert_info *info, struct arena *mem)
+enum due {
+    DUE_NOTHING,
+    DUE_NEWS,   /* it is sent, and recorded as sent */
+    DUE_REPEAT, /* Alertmanager has it, and needs it again from time to time */
+};
+
+/* An acknowledged alert is not announced. A resolution goes to the receivers that got the alert. */
+static enum due due_to(const struct turn *t, const struct alert_receiver *to,
+                       const struct alert *one, const struct alert_info *info, struct arena *mem)
 {
+    struct bytes key = alert_key(ALERT_PREFIX_TOLD, one->id, mem);
     struct alert_told_row row = {0};
 
-    if (info->severity < to->severity || info->silenced_ms)
-        return false;
-    (void)alert_row_get(t->state, alert_key(ALERT_PREFIX_TOLD, one->id, mem),
-                        &alert_told_row_struct, &row, mem);
+    if (info->severity < to->severity)
+        return DUE_NOTHING;
+    (void)alert_row_get(t->state, key, &alert_told_row_struct, &row, mem);
     const struct alert_told *told = told_to(&row, to->name);
 
-    if (info->over_ms)
-        return told && !told->over;
-    return (!told || told->over) && !info->acked_by.len;
+    if (!told || told->over)
+        return info->over_ms || info->silenced_ms || info->acked_by.len ? DUE_NOTHING : DUE_NEWS;
+    if (!to->alertmanager.len)
+        return info->over_ms && !info->silenced_ms ? DUE_NEWS : DUE_NOTHING;
+    /* Without its record, an acknowledged alert would no longer be repeated. */
+    int64_t left_ms = state_get(t->state, TABLE_ID_ALERT, key)->expires_ms - t->wall_us / KITH_MS;
+
+    return info->over_ms || left_ms < ALERT_KEEP / KITH_MS / 2 ? DUE_NEWS : DUE_REPEAT;
 }
 
 struct unheard {
-    struct alert_info *infos;
+    struct alert_info *infos; /* one for each item of `list` */
     struct told_list list;
+    struct alert_info *repeats;
+    uint32_t repeats_n;
     struct arena mem;
 };
 
-static void gather(struct unheard *ret, const struct turn *t, const struct alert_receiver *to)
+static void gather(struct unheard *ret, const struct turn *t, const struct alert_receiver *to,
+                   bool repeat)
 {
     uint32_t n, silences_n;
     const struct alert *rows = alert_rows(t->state, &ret->mem, &n);
     const struct silence_info *silences = alert_silences(t, &ret->mem, &silences_n);
 
     ret->infos = arena_array(&ret->mem, n, sizeof(*ret->infos));
+    ret->repeats = arena_array(&ret->mem, repeat ? n : 0, sizeof(*ret->repeats));
     ret->list.items = n ? mem_alloc(n * sizeof(*ret->list.items)) : NULL;
-    for (uint32_t i = 0; i < n && ret->list.count < ALERT_LIST_ALERTS_MAX_ITEMS; i++) {
+    for (uint32_t i = 0; i < n && ret->list.count + ret->repeats_n < ALERT_LIST_ALERTS_MAX_ITEMS;
+         i++) {
         struct alert_info info = alert_list_info(t, &rows[i], silences, silences_n, &ret->mem);
+        enum due due = due_to(t, to, &rows[i], &info, &ret->mem);
 
-        if (!is_news(t, to, &rows[i], &info, &ret->mem))
+        if (due == DUE_REPEAT && repeat)
+            ret->repeats[ret->repeats_n++] = info;
+        if (due != DUE_NEWS)
             continue;
         ret->infos[ret->list.count] = info;
         ret->list.items[ret->list.count++] =
@@ -139,17 +174,22 @@ static void send(struct receivers *n, struct receiver *r, const struct alert_rec
                  const struct unheard *news, struct turn *t)
 {
     struct arena mem = {0};
-    struct alert_info *infos = arena_array(&mem, news->list.count, sizeof(*infos));
+    struct alert_info *infos =
+        arena_array(&mem, news->list.count + news->repeats_n, sizeof(*infos));
     struct alert_list list = {.alerts = infos, .more = alert_rows_more(t->state, &mem)};
     struct buf out = {0};
 
-    r->sent.items = mem_alloc(news->list.count * sizeof(*r->sent.items));
+    r->sent.items = news->list.count ? mem_alloc(news->list.count * sizeof(*r->sent.items)) : NULL;
     for (uint32_t i = 0; i < news->list.count; i++) {
         if (!was_seen(&r->seen, &news->list.items[i]))
             continue;
         infos[list.alerts_n++] = news->infos[i];
         r->sent.items[r->sent.count++] = news->list.items[i];
     }
+    for (uint32_t i = 0; i < news->repeats_n; i++)
+        infos[list.alerts_n++] = news->repeats[i];
+    if (news->repeats_n)
+        r->resend_us = t->now_us + RECEIVERS_RESEND;
     if (list.alerts_n) {
         alert_list_encode(&out, &list);
         r->number = ++n->last;
@@ -158,6 +198,8 @@ static void send(struct receivers *n, struct receiver *r, const struct alert_rec
                                              .notify = {.number = r->number,
                                                         .webhook = to->webhook,
                                                         .mail = to->mail,
+                                                        .alertmanager = to->alertmanager,
+                                                        .cluster = t->post->cluster,
                                                         .alerts = buf_bytes(&out)}});
     } else {
         drop_list(&r->sent);
@@ -181,8 +223,8 @@ static void step(struct receivers *n, struct receiver *r, const struct alert_rec
         drop_list(&r->sent);
     }
     if (!r->number && is_my_turn(c, t, to->name, &row)) {
-        gather(&news, t, to);
-        if (news.list.count)
+        gather(&news, t, to, to->alertmanager.len && (row.failed || t->now_us >= r->resend_us));
+        if (news.list.count || news.repeats_n)
             send(n, r, to, &news, t);
     }
     drop_list(&r->seen);
@@ -227,8 +269,9 @@ static void mark(const struct rule_set *rules, struct turn *t, struct bytes rece
     arena_deinit(&mem);
 }
 
-static void take_turn(struct turn *t, struct bytes receiver, bool failed)
+static void take_turn(struct turn *t, struct bytes receiver, struct bytes why)
 {
+    bool failed = why.len > 0;
     struct arena mem = {0};
     struct alert_turn_row row = turn_of(t, receiver, &mem);
 
@@ -236,6 +279,7 @@ static void take_turn(struct turn *t, struct bytes receiver, bool failed)
         row.turn += failed;
         row.failed = failed ? row.failed + 1 : 0;
         row.at_ms = t->wall_us / KITH_MS;
+        row.why = wire_text_make(&mem, why, ALERT_TURN_ROW_WHY_MAX);
         (void)alert_row_put(t, turn_key(receiver, &mem), &alert_turn_row_struct, &row,
                             /* keep_us= */ 0);
     }
@@ -252,11 +296,11 @@ void receivers_answered(struct receivers *n, const struct rule_set *rules, struc
     if (r == n->items + RECEIVERS_MAX || !e->number)
         return;
     if (e->why.len)
-        effect_log(t->out, LOG_WARN_, "%u alerts did not reach " BYTES_FMT ": " BYTES_FMT,
-                   r->sent.count, BYTES_ARG(r->name), BYTES_ARG(e->why));
+        effect_log(t->out, LOG_WARN_, "cannot notify the receiver " BYTES_FMT ": " BYTES_FMT,
+                   BYTES_ARG(r->name), BYTES_ARG(e->why));
     for (uint32_t i = 0; i < r->sent.count && !e->why.len; i++)
         mark(rules, t, r->name, &r->sent.items[i]);
-    take_turn(t, r->name, e->why.len != 0);
+    take_turn(t, r->name, e->why);
     r->number = 0;
     drop_list(&r->sent);
     c->counts.alerts_sent += !e->why.len;

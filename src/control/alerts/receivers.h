@@ -6,8 +6,12 @@
  * sent, also after a partition. Each notification is recorded in a row, so the next sender continues where this one
  * stopped.
  *
- * A host that cannot reach the receiver passes the turn to the next one. If none can, they retry every RECEIVERS_RETRY.
- * An alert that stays active is sent again after ALERT_KEEP.
+ * A host that cannot reach the receiver records why, and passes the turn to the next one. Once all hosts have failed,
+ * the pause between attempts doubles from RECEIVERS_RETRY_MIN to RECEIVERS_RETRY_MAX. An alert that stays active is
+ * sent again after ALERT_KEEP.
+ *
+ * Alertmanager resolves an alert that is not repeated. So it gets its firing alerts every RECEIVERS_RESEND, and an
+ * acknowledgement or a silence only holds back an alert that it does not have yet.
  *
  * Each side of a partition that reaches the receiver sends once. If a sender exits between the receiver's response and
  * its own disk write, the next one sends the notification again.
@@ -16,9 +20,11 @@
 #include "state/turn.h"
 #include "wire/gen/alert.h"
 
-#define RECEIVERS_MAX     ALERT_RULES_RECEIVERS_MAX_ITEMS
-#define RECEIVERS_RETRY   (5 * KITH_MIN)
-#define RECEIVERS_TIMEOUT (2 * KITH_MIN) /* for the shell's answer */
+#define RECEIVERS_MAX       ALERT_RULES_RECEIVERS_MAX_ITEMS
+#define RECEIVERS_RETRY_MIN (5 * KITH_SEC)
+#define RECEIVERS_RETRY_MAX (1 * KITH_MIN)
+#define RECEIVERS_RESEND    (30 * KITH_SEC)
+#define RECEIVERS_TIMEOUT   (2 * KITH_MIN) /* for the shell's answer */
 
 struct context;
 struct rule_set;
@@ -39,6 +45,7 @@ struct receiver {
     struct bytes name;     /* whom to, in memory of its own */
     uint64_t number;
     kith_time until_us;
+    kith_time resend_us; /* Alertmanager: when this host repeats the firing alerts */
 };
 
 struct receivers { /* a zeroed one is valid and empty */
@@ -47,6 +54,8 @@ struct receivers { /* a zeroed one is valid and empty */
 };
 
 void receivers_deinit(struct receivers *n);
+/* Why the last notification to this receiver failed, in mem. Empty if it was delivered, or if there was none. */
+struct bytes receivers_problem(const struct turn *t, struct bytes receiver, struct arena *mem);
 void receivers_step(struct receivers *n, const struct rule_set *rules, struct context *c,
                     struct turn *t);
 void receivers_answered(struct receivers *n, const struct rule_set *rules, struct context *c,

@@ -56,6 +56,14 @@ static const struct alert_rule defaults[] = {
      .says = TEXT("a canary of {subject} failed and no longer gets requests"),
      .advice = TEXT(
          "`kith why {subject}` shows which one, and why. Apply {subject} without it in `traffic:`, or with another percentage to try it again.")},
+    {.name = TEXT("receiver-failing"),
+     .series = TEXT("receiver/*/failing"),
+     .when = TEXT("receiver/*/failing > 0 for 1m"),
+     .for_ms = 1 * MIN_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .says = TEXT("notifications do not reach the receiver {subject}"),
+     .advice = TEXT(
+         "Check that the hosts can reach it. `kith alerts rules` shows its address and the last error.")},
     {.name = TEXT("not-mended"),
      .series = TEXT("*/*/unmended"),
      .when = TEXT("*/*/unmended > 0"),

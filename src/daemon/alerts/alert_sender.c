@@ -66,14 +66,29 @@ static void end(struct message *m, const char *why)
 
 /* ---- by HTTP ---- */
 
+/* People give the base URL, as in Prometheus, or the whole one. */
+static const char *alertmanager_url(struct bytes base, struct arena *mem)
+{
+    static const char path[] = "/api/v2/alerts";
+    const size_t len = sizeof path - 1;
+    while (base.len > 0 && base.data[base.len - 1] == '/')
+        base.len--;
+    bool whole = base.len > len && bytes_equal_str(bytes_of(base.data + base.len - len, len), path);
+    return arena_printf(mem, "%s%s", arena_str(mem, base), whole ? "" : path);
+}
+
 static void post(struct message *m, const struct effect_notify *e, const struct alert_list *list)
 {
     static const char *const headers[] = {"Content-Type: application/json", "User-Agent: kith"};
     struct buf body = {0};
     struct arena mem = {0};
     const char *why = NULL;
-    view_alerts_webhook(&body, list);
-    struct http_question q = {.url = arena_str(&mem, e->webhook),
+    if (e->webhook.len > 0)
+        view_alerts_webhook(&body, list);
+    else
+        view_alerts_alertmanager(&body, list, &e->cluster, clock_wall_us() / KITH_MS);
+    struct http_question q = {.url = e->webhook.len > 0 ? arena_str(&mem, e->webhook)
+                                                        : alertmanager_url(e->alertmanager, &mem),
                               .headers = headers,
                               .headers_n = sizeof headers / sizeof *headers,
                               .body = buf_bytes(&body)};
@@ -223,7 +238,7 @@ static void tell(struct alert_sender *s, const struct effect_notify *e)
         return;
     if (alert_list_decode(&list, e->alerts, &mem, &err) != 0)
         end(m, "the message cannot be read");
-    else if (e->webhook.len > 0)
+    else if (e->mail.len == 0)
         post(m, e, &list);
     else
         mail(m, e, &list);

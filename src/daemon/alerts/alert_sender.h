@@ -3,9 +3,10 @@
 /*
  * The actor that acts on alerts outside of the state machine. It is created on first use. It sends notifications:
  *
- *     webhook   a POST of JSON (view/view_alerts.h); status 200 to 299 is success. Uses libcurl, loaded on demand.
- *               No redirect is followed
- *     mail      through the host's own `sendmail`, which accepts the mail or reports an error
+ *     webhook       a POST of JSON (view/view_alerts.h); status 200 to 299 is success. Uses libcurl, loaded on demand.
+ *                   No redirect is followed
+ *     alertmanager  the same, to its API v2
+ *     mail          through the host's own `sendmail`, which accepts the mail or reports an error
  *
  * It also runs remediation steps (remediator.h).
  *

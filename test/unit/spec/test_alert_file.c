@@ -60,7 +60,7 @@ static void test_what_is_wrong_is_named(void **state)
     refuse("rules: [{name: x}]", "1:9: rules.when is missing");
     refuse("rules: [{name: x, off: yes}, {name: x, off: yes}]", "1:37: rules: x is listed twice");
     refuse("receivers: [{name: x}]",
-           "1:13: receivers: each receiver needs either a webhook or a mail address");
+           "1:13: receivers: each receiver needs one of webhook, mail and alertmanager");
     refuse("receivers: [{name: x, webhook: \"file:///etc/passwd\"}]",
            "1:33: receivers.webhook: must start");
     refuse("receivers: [{name: x, mail: \"-oQ/tmp@x\"}]",

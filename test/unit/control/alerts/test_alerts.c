@@ -180,6 +180,78 @@ static void test_who_cannot_reach_them_passes_the_turn(void **state)
     world_free(w);
 }
 
+static void set_unheard(struct world *w, bool unheard)
+{
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        w->nodes[k].unheard = unheard;
+}
+
+static void test_a_failed_delivery_is_retried_within_seconds(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+
+    put_rules(w, NULL, 0);
+    set_unheard(w, true);
+    world_power_off(w, 2);
+    until(w, count(w, 0) == 1, 2 * KITH_MIN);
+    pass(w, 30 * KITH_SEC); /* both hosts have failed */
+    set_unheard(w, false);
+    until(w, said(w, "alert host-gone c@"), 25 * KITH_SEC);
+    world_free(w);
+}
+
+static void test_a_failing_receiver_is_an_alert_until_it_is_reached(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct alert_info first;
+    struct arena mem = {0};
+
+    put_rules(w, NULL, 0);
+    set_unheard(w, true);
+    world_power_off(w, 2);
+    pass(w, 10 * KITH_MIN);
+    world_restart(w, 2);
+    until(w, count(w, 0) == 1, 2 * KITH_MIN);
+    assert_int_equal(listed(w, 0, false, &first, &mem), 1);
+    assert_non_null(
+        strstr(arena_str(&mem, first.text), "do not reach the receiver people: no route"));
+    set_unheard(w, false);
+    until(w, said(w, "message"), RECEIVERS_RETRY_MAX + 15 * KITH_SEC);
+    until(w, count(w, 0) == 0, KITH_MIN);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
+static void test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct alert_receiver to = {.name = bytes_str("am"),
+                                .alertmanager = bytes_str("http://am:9093")};
+    struct buf payload = {0};
+
+    put_alert_rules_encode(
+        &payload, &(struct put_alert_rules){.rules = {.receivers = &to, .receivers_n = 1}});
+    world_request(w, 0, WIRE_PUT_ALERT_RULES, buf_bytes(&payload));
+    pass(w, KITH_MIN);
+    assert_int_equal(said(w, "message"), 0);
+    world_power_off(w, 2);
+    until(w, said(w, "alert host-gone c@") == 2, 2 * KITH_MIN);
+    mark(w, &(struct mark_alert){.silence = bytes_str("host-gone/*")});
+    pass(w, 10 * RECEIVERS_RESEND);
+    assert_in_range(said(w, "alert host-gone c@"), 10, 12);
+    world_restart(w, 2);
+    until(w, said(w, "over host-gone c@"), 2 * KITH_MIN);
+    unsigned messages = said(w, "message");
+
+    pass(w, 4 * RECEIVERS_RESEND);
+    assert_int_equal(said(w, "message"), messages);
+    buf_deinit(&payload);
+    world_free(w);
+}
+
 static void test_nobody_is_told_of_what_is_silent_or_looked_after(void **state)
 {
     (void)state;
@@ -679,6 +751,9 @@ int main(void)
         cmocka_unit_test(test_a_lost_majority_is_an_alert),
         cmocka_unit_test(test_two_rules_with_one_name_are_refused),
         cmocka_unit_test(test_who_cannot_reach_them_passes_the_turn),
+        cmocka_unit_test(test_a_failed_delivery_is_retried_within_seconds),
+        cmocka_unit_test(test_a_failing_receiver_is_an_alert_until_it_is_reached),
+        cmocka_unit_test(test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced),
         cmocka_unit_test(test_nobody_is_told_of_what_is_silent_or_looked_after),
         cmocka_unit_test(test_a_name_that_there_is_not_is_told),
         cmocka_unit_test(test_a_mesh_that_does_not_work_is_told),
