@@ -2118,7 +2118,7 @@ paths:
     post:
       operationId: login
       tags: [access]
-      summary: Exchange an issuer's ID token for a Kith token. Only this response contains its secret.
+      summary: Exchange an issuer's ID token or authorization code for a Kith token. Only this response contains its secret.
       requestBody:
         required: true
         content:
@@ -2127,8 +2127,10 @@ paths:
               type: object
               properties:
                 issuer: {type: string, description: The name of the issuer. Optional if there is only one.}
-                id_token: {type: string}
-              required: [id_token]
+                id_token: {type: string, description: 'Give either this, or all of code, code_verifier and redirect_uri.'}
+                code: {type: string, description: 'An authorization code. The host redeems it, with the client secret if there is one.'}
+                code_verifier: {type: string, description: The PKCE verifier of the code.}
+                redirect_uri: {type: string, description: As in the authorization request.}
               additionalProperties: false
       responses:
         '200':
@@ -2136,6 +2138,24 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Token'}
+        default: {$ref: '#/components/responses/Error'}
+  /login/{issuer}:
+    parameters:
+    - {name: issuer, in: path, required: true, description: The name of the issuer., schema: {type: string}}
+    get:
+      operationId: loginEndpoint
+      tags: [access]
+      summary: Discover where a browser logs in at an issuer. This needs no token.
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  authorization_endpoint: {type: string}
+                required: [authorization_endpoint]
         default: {$ref: '#/components/responses/Error'}
   /audit:
     get:
@@ -4368,6 +4388,9 @@ components:
         url: {type: string}
         client: {type: string}
         scopes: {type: array, items: {type: string}}
+        confidential: {type: boolean, description: 'In GET /login: the client has a secret, so only a host can redeem its codes.'}
+        client_secret_from: {type: string, description: 'In GET /issuers: the name of the secret that holds the client secret.'}
+        refreshes_keys: {type: boolean, description: 'In GET /issuers: hosts fetch new keys from the issuer.'}
       required: [name, url, client]
     Token:
       type: object

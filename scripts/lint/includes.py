@@ -16,7 +16,7 @@ LIBRARIES = {
     "jsonschema": {"jansson", "pcre2", "float"},
     "gossip": {"zstd"}, "bus/rpc": {"jansson"},
     "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"},
-    "compose": {"yaml", "jansson"},
+    "compose": {"yaml", "jansson"}, "oidc": {"curl", "jansson"},
     "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
     "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium", "zstd"},

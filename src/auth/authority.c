@@ -327,6 +327,7 @@ static bool is_question(enum wire_kind kind)
     case WIRE_GET_ROLES:
     case WIRE_GET_TOKENS:
     case WIRE_GET_LOGINS:
+    case WIRE_GET_CLIENT_SECRET:
     case WIRE_GET_MEMBERS:
     case WIRE_GET_INFO:
     case WIRE_GET_SERVICES:

@@ -215,7 +215,6 @@ kith_files = files(
     'kith/kith.c',
     'kith/login/login.c',
     'kith/login/oidc.c',
-    'kith/login/oidc_fetch.c',
     'kith/log_feed.c',
     'kith/log_sources.c',
     'kith/logs.c',
@@ -273,7 +272,7 @@ kith_files = files(
     'kithd/own_addr.c',
     '../bus/server/bus_growing.c',
 )
-kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_control_dep, kith_metrics_forecast_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
+kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_control_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
 programs += {'kith': {

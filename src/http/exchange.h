@@ -45,6 +45,7 @@ struct messages;
 struct sockaddr;
 struct happenings;
 struct held;
+struct issuer_cache;
 struct worker;
 
 struct hub { /* what all exchanges share; the HTTP thread's */
@@ -58,6 +59,7 @@ struct hub { /* what all exchanges share; the HTTP thread's */
     struct rolebook rolebook;         /* as the peer tells it */
     struct resource roles;            /* changes with it */
     struct token_bucket logins;       /* ID tokens that may be checked */
+    struct issuer_cache *issuers;     /* their current keys (issuer_cache.h) */
     bool rolebook_due;                /* it has not told all of it yet */
     struct authority_subject subject; /* of the exchange that is looked at (http_auth.h) */
     struct token_bucket told;         /* of the refusals that the peer hears of */

@@ -8,6 +8,7 @@
 #include "http/access_log.h"
 #include "http/allowed_hosts.h"
 #include "http/ask.h"
+#include "http/issuer_cache.h"
 #include "http/messages.h"
 #include "http/server.h"
 #include "http/tls.h"
@@ -169,6 +170,7 @@ struct http *http_open(const struct http_config *config, struct buf *why)
                           .reload = reload,
                           .tell = tell,
                           .rolebook_due = true,
+                          .issuers = issuer_cache_new(config->data),
                           .arg = h,
                           .more_metrics = config->more_metrics,
                           .more_arg = config->more_arg};
@@ -231,6 +233,7 @@ void http_stop(struct http *h)
     directory_deinit(&h->hub.directory);
     cache_deinit(&h->hub.cache);
     rolebook_deinit(&h->hub.rolebook);
+    issuer_cache_free(h->hub.issuers);
     allowed_hosts_free(h->hosts);
     access_log_close(h->log);
     tls_close(h->tls);
@@ -243,9 +246,12 @@ void http_stop(struct http *h)
 static void take_rolebook(struct hub *hub, const struct effect_keys *e)
 {
     hub->cluster = e->cluster;
-    for (uint32_t i = 0; i < e->access_n; i++)
+    for (uint32_t i = 0; i < e->access_n; i++) {
         rolebook_take(&hub->rolebook, (enum table_id)e->access[i].table, e->access[i].key,
                       e->access[i].value);
+        if (e->access[i].table == TABLE_ID_LOGIN && !e->access[i].value.len)
+            issuer_cache_forget(hub->issuers, e->access[i].key);
+    }
     if (e->access_n || !hub->roles.index)
         directory_change(&hub->directory, &hub->roles);
     if (e->whole || e->keys_n || e->sessions_n)

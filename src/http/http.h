@@ -29,6 +29,7 @@ struct http_config {                         /* borrowed until http_stop() */
     size_t names_n;
     const char *const *domains; /* that are answered for by DNS */
     size_t domains_n;
+    const char *data;    /* the data directory */
     const char *lookups; /* folder of the lookup file, which answers are read from */
     struct bytes token;  /* empty: everybody may do everything (--insecure) */
     struct ulid self;

@@ -177,8 +177,10 @@ void http_auth_refuse_token(struct exchange *x, enum bearer_problem problem)
 
 void http_auth_refuse_login(struct exchange *x, const char *why)
 {
-    tell_peer(x, /* who= */ NULL,
-              (struct access_decision){.why = bytes_str(why), .bad_token = true});
+    tell_peer(
+        x, /* who= */ NULL,
+        (struct access_decision){.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX),
+                                 .bad_token = true});
     answer_error(x, 403, "not_allowed", "%s", why);
 }
 

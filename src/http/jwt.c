@@ -8,6 +8,9 @@
 
 #define RSA_BITS_MIN 2048
 
+static const char unknown_key[] = "it is signed by a key that the cluster does not have";
+static const char wrong_signature[] = "its signature is wrong";
+
 struct algorithm {
     const char *name, *kind, *curve_name; /* alg, kty and crv */
     gnutls_sign_algorithm_t sign;
@@ -110,8 +113,7 @@ static const char *check_signature(const json_t *header, struct bytes keys, stru
                                    struct bytes signature)
 {
     const struct algorithm *a = algorithms, *end = a + sizeof(algorithms) / sizeof(algorithms[0]);
-    const char *why = "it is signed by a key that the cluster does not have: if the issuer has new "
-                      "keys, `kith issuer apply` fetches them";
+    const char *why = unknown_key;
     json_t *jwk;
     size_t i;
 
@@ -126,8 +128,7 @@ static const char *check_signature(const json_t *header, struct bytes keys, stru
     json_array_foreach(json_object_get(set, "keys"), i, jwk)
     {
         if (why && fits(jwk, a, member(header, "kid")))
-            why = signature.len && is_signed_by(jwk, a, body, signature) ? NULL
-                                                                         : "its signature is wrong";
+            why = signature.len && is_signed_by(jwk, a, body, signature) ? NULL : wrong_signature;
     }
     json_decref(set);
     return why;
@@ -205,4 +206,9 @@ json_t *jwt_check(struct bytes text, const struct login_row *issuer, kith_time w
         return claims;
     json_decref(claims);
     return NULL;
+}
+
+bool jwt_needs_other_keys(const char *why)
+{
+    return why == unknown_key || why == wrong_signature;
 }

@@ -1,151 +1,343 @@
 #include "http/login.h"
 
+#include "base/mem.h"
 #include "http/http_auth.h"
+#include "http/issuer_cache.h"
 #include "http/jwt.h"
+#include "http/login_claims.h"
+#include "http/worker.h"
 #include "os/clock.h"
+#include "pki/keys.h"
 #include "wire/text.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
-/* ---- claims ---- */
+#define REASON_MAX 512u
 
-/* By its name; or a.b, where no claim is called so, is b in a. */
-static const json_t *claim_of(const json_t *claims, struct bytes name)
+struct login;
+
+/* The row is looked up for each step, because it may change while the login waits. */
+typedef void login_step(struct exchange *x, struct login *l, const struct login_row *issuer);
+
+struct login {
+    struct bytes issuer, id_token;
+    struct oidc_grant grant;
+    login_accepted *accepted;
+    login_discovered *discovered;
+    login_step *step; /* runs when the login is resumed */
+    login_step *after_fetch;
+    kith_time since_us, until_us; /* of the wait for a fetch */
+};
+
+struct redemption {
+    struct arena mem;
+    json_t *metadata;
+    struct oidc_grant grant;
+    struct buf secret, id_token, why;
+};
+
+static atomic_uint redemptions; /* not in the hub, which a thread may outlive */
+
+/* `detail` may quote the issuer. */
+static const char *reason(struct exchange *x, const char *what, struct bytes detail)
 {
-    const json_t *verified = json_object_get(claims, "email_verified");
+    return arena_printf(&x->mem, "%s%s", what,
+                        arena_str(&x->mem, wire_text_make(&x->mem, detail, REASON_MAX)));
+}
 
-    if (bytes_equal_str(name, "email") && verified && !json_is_true(verified) &&
-        !(json_is_string(verified) && strcmp(json_string_value(verified), "true") == 0))
-        return NULL;
-    while (name.len) {
-        const json_t *whole = json_object_getn(claims, (const char *)name.data, name.len);
-        const uint8_t *dot = memchr(name.data, '.', name.len);
+static void refuse_as_busy(struct exchange *x)
+{
+    x->answer.retry = "1";
+    answer_error(x, 429, "busy",
+                 "too many logins are in progress on this host: try again, or use another host");
+}
 
-        if (whole || !dot)
-            return whole;
-        size_t len = (size_t)(dot - name.data);
+static struct bytes fetch_problem(const struct login *l, const struct issuer_state *state)
+{
+    return state->fetched_us < l->since_us ? bytes_str("the issuer does not respond")
+                                           : state->problem;
+}
 
-        claims = json_object_getn(claims, (const char *)name.data, len);
-        name = bytes_of(dot + 1, name.len - len - 1);
+/* ---- waiting for the issuer ---- */
+
+static void poll_fetch(struct exchange *x, struct login *l, const struct login_row *issuer)
+{
+    if (x->hub->now_us >= l->until_us ||
+        issuer_cache_get(x->hub->issuers, issuer).fetched_us >= l->since_us) {
+        l->after_fetch(x, l, issuer);
+        return;
     }
+    issuer_cache_refresh(x->hub->issuers, issuer, x->hub->now_us);
+    worker_poll(x);
+}
+
+static void await_fetch(struct exchange *x, struct login *l, const struct login_row *issuer,
+                        kith_time for_us, login_step *then)
+{
+    l->step = poll_fetch;
+    l->after_fetch = then;
+    l->until_us = x->hub->now_us + for_us;
+    poll_fetch(x, l, issuer);
+}
+
+/* ---- ID tokens ---- */
+
+/* Returns NULL if the login is finished, and otherwise why the known keys do not verify the token. */
+static const char *try_known_keys(struct exchange *x, const struct login *l,
+                                  const struct login_row *issuer)
+{
+    struct login_row current = *issuer;
+    struct put_token token;
+    const char *why;
+
+    current.keys = issuer_cache_get(x->hub->issuers, issuer).keys;
+    json_t *claims = jwt_check(l->id_token, &current, clock_wall_us(), &why);
+
+    if (!claims && jwt_needs_other_keys(why))
+        return why;
+    why = claims ? login_claims_map(x, issuer, claims, &token)
+                 : reason(x, "the ID token is invalid: ", bytes_str(why));
+    json_decref(claims);
+    if (why)
+        http_auth_refuse_login(x, why);
+    else
+        l->accepted(x, &token);
     return NULL;
 }
 
-static bool is_like(const json_t *value, struct bytes pattern)
+static void verify_finally(struct exchange *x, struct login *l, const struct login_row *issuer)
 {
-    struct bytes text = json_is_boolean(value)
-                            ? bytes_str(json_is_true(value) ? "true" : "false")
-                            : bytes_of(json_string_value(value), json_string_length(value));
+    const char *why = try_known_keys(x, l, issuer);
 
-    if (!text.len || !pattern.len)
-        return false;
-    size_t rest = pattern.len - 1;
+    if (!why)
+        return;
+    struct issuer_state state = issuer_cache_get(x->hub->issuers, issuer);
+    struct bytes problem = fetch_problem(l, &state);
+    const char *advice =
+        !issuer->refresh ? "; if the issuer has new keys, run `kith issuer apply` again"
+        : problem.len    ? reason(x, "; this host cannot fetch the issuer's keys: ", problem)
+                         : "";
 
-    if (pattern.data[0] == '*')
-        return text.len >= rest && bytes_equal(bytes_of(text.data + text.len - rest, rest),
-                                               bytes_of(pattern.data + 1, rest));
-    return pattern.data[rest] == '*' ? bytes_starts(text, bytes_of(pattern.data, rest))
-                                     : bytes_equal(text, pattern);
+    http_auth_refuse_login(x, arena_printf(&x->mem, "the ID token is invalid: %s%s", why, advice));
 }
 
-static bool holds(const struct claim_rule *rule, const json_t *claims)
+static void verify_or_fetch(struct exchange *x, struct login *l, const struct login_row *issuer)
 {
-    const json_t *value = claim_of(claims, rule->claim), *one;
-    size_t i;
+    if (try_known_keys(x, l, issuer))
+        await_fetch(x, l, issuer, LOGIN_ISSUER_WAIT_US, verify_finally);
+}
 
-    json_array_foreach(value, i, one)
-    {
-        if (is_like(one, rule->is))
-            return true;
+static void verify(struct exchange *x, struct login *l, const struct login_row *issuer)
+{
+    if (!issuer->refresh)
+        verify_finally(x, l, issuer);
+    else if (x->hub->now_us >= issuer_cache_get(x->hub->issuers, issuer).expires_us)
+        await_fetch(x, l, issuer, LOGIN_EXPIRED_WAIT_US, verify_or_fetch);
+    else
+        verify_or_fetch(x, l, issuer);
+}
+
+/* ---- authorization codes ---- */
+
+static void run_redemption(void *data)
+{
+    struct redemption *r = data;
+
+    (void)oidc_redeem(&r->id_token, r->metadata, &r->grant, &r->why);
+}
+
+static void destroy_redemption(void *data)
+{
+    struct redemption *r = data;
+
+    keys_wipe(r->secret.data, r->secret.len);
+    buf_deinit(&r->secret);
+    buf_deinit(&r->id_token);
+    buf_deinit(&r->why);
+    json_decref(r->metadata);
+    arena_deinit(&r->mem);
+    atomic_fetch_sub(&redemptions, 1);
+}
+
+static void poll_redemption(struct exchange *x, struct login *l, const struct login_row *issuer)
+{
+    const struct redemption *r = worker_result(x->worker);
+
+    if (!r) {
+        worker_poll(x);
+        return;
     }
-    return is_like(value, rule->is);
+    const char *why =
+        r->why.len ? reason(x, "cannot redeem the authorization code: ", buf_bytes(&r->why))
+        : r->id_token.len > LOGIN_PROOF_MAX ? "the issuer's ID token is larger than 16 KiB"
+                                            : NULL;
+
+    if (!why)
+        l->id_token = arena_bytes(&x->mem, buf_bytes(&r->id_token));
+    worker_release(x->worker);
+    x->worker = NULL;
+    if (why)
+        http_auth_refuse_login(x, why);
+    else
+        verify(x, l, issuer);
 }
 
-/* Each once. One that was removed since gives nothing. */
-static void list_roles(struct exchange *x, const struct login_row *issuer, const json_t *claims,
-                       struct token_row *ret)
+static struct oidc_grant copy_grant(const struct oidc_grant *grant, struct arena *mem)
 {
-    struct bytes *roles =
-        arena_array(&x->mem, (size_t)issuer->claims_n * CLAIM_RULE_ROLES_MAX_ITEMS, sizeof(*roles));
+    return (struct oidc_grant){.code = arena_str(mem, bytes_str(grant->code)),
+                               .verifier = arena_str(mem, bytes_str(grant->verifier)),
+                               .redirect_uri = arena_str(mem, bytes_str(grant->redirect_uri))};
+}
 
-    ret->roles = roles;
-    for (const struct claim_rule *rule = issuer->claims; rule < issuer->claims + issuer->claims_n;
-         rule++) {
-        for (uint32_t k = 0; k < rule->roles_n && holds(rule, claims); k++) {
-            uint32_t at = 0;
+static void start_redemption(struct exchange *x, struct login *l, const struct login_row *issuer,
+                             struct bytes secret)
+{
+    if (atomic_load(&redemptions) >= LOGIN_REDEMPTIONS_MAX) {
+        refuse_as_busy(x);
+        return;
+    }
+    struct redemption *r = mem_alloc(sizeof(*r));
 
-            while (at < ret->roles_n && !bytes_equal(roles[at], rule->roles[k]))
-                at++;
-            if (at == ret->roles_n && rolebook_knows_role(&x->hub->rolebook, rule->roles[k]))
-                roles[ret->roles_n++] = arena_bytes(&x->mem, rule->roles[k]);
-        }
+    atomic_fetch_add(&redemptions, 1);
+    r->metadata = json_deep_copy(issuer_cache_get(x->hub->issuers, issuer).metadata);
+    r->grant = copy_grant(&l->grant, &r->mem);
+    r->grant.client = arena_str(&r->mem, issuer->client);
+    while (secret.len &&
+           secret.data[secret.len - 1] < ' ') /* a secret from a file ends with a line break */
+        secret.len--;
+    buf_append(&r->secret, secret.data, secret.len);
+    r->grant.secret = secret.len ? buf_cstr(&r->secret) : NULL;
+    l->step = poll_redemption;
+    x->worker = worker_spawn(r, run_redemption, destroy_redemption);
+    if (x->worker)
+        worker_poll(x);
+    else
+        refuse_as_busy(x);
+}
+
+/* NULL: there is no such issuer, and the response says so. */
+static const struct login_row *find_issuer(struct exchange *x, struct bytes name)
+{
+    const struct rolebook *book = &x->hub->rolebook;
+    const struct rolebook_entry *e = !name.len && book->logins_n == 1
+                                         ? rolebook_first(book, TABLE_ID_LOGIN)
+                                         : rolebook_find(book, TABLE_ID_LOGIN, name);
+
+    if (!e)
+        http_auth_refuse_login(x, "the cluster trusts no issuer of this name");
+    return e ? &e->login : NULL;
+}
+
+static void take_client_secret(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct login *l = x->work;
+    const struct login_row *issuer = find_issuer(x, l->issuer);
+    struct client_secret secret;
+    struct wire_error err;
+
+    if (!issuer)
+        return;
+    if (kind != WIRE_CLIENT_SECRET || client_secret_decode(&secret, payload, &x->mem, &err) != 0)
+        answer_error(x, 500, "internal", "cannot parse the daemon's response");
+    else
+        start_redemption(x, l, issuer, secret.value);
+}
+
+static void use_metadata(struct exchange *x, struct login *l, const struct login_row *issuer)
+{
+    struct issuer_state state = issuer_cache_get(x->hub->issuers, issuer);
+    struct buf question = {0};
+
+    if (!state.metadata) {
+        answer_error(x, 503, "not_ready", "%s",
+                     reason(x, "this host cannot reach the issuer: ", fetch_problem(l, &state)));
+    } else if (l->discovered) {
+        l->discovered(x, state.metadata);
+    } else if (issuer->client_secret.len) {
+        get_client_secret_encode(&question, &(struct get_client_secret){.login = issuer->name});
+        x->unsifted = true;
+        exchange_ask(x, WIRE_GET_CLIENT_SECRET, question, take_client_secret);
+    } else {
+        start_redemption(x, l, issuer, /* secret= */ (struct bytes){0});
     }
 }
 
-/* ---- tokens ---- */
-
-static uint32_t count_held(const struct rolebook *book, const struct token_row *like)
+static void await_metadata(struct exchange *x, struct login *l, const struct login_row *issuer)
 {
-    kith_time wall_us = clock_wall_us();
-    uint32_t n = 0;
+    struct issuer_state state = issuer_cache_get(x->hub->issuers, issuer);
 
-    for (const struct rolebook_entry *e = rolebook_first(book, TABLE_ID_TOKEN); e;
-         e = rolebook_next(e))
-        n += bytes_equal(e->token.name, like->name) && bytes_equal(e->token.login, like->login) &&
-             rolebook_token_state(&e->token, wall_us) == BEARER_GOOD;
-    return n;
+    if (state.metadata && x->hub->now_us < state.expires_us)
+        use_metadata(x, l, issuer);
+    else
+        await_fetch(x, l, issuer, state.metadata ? LOGIN_EXPIRED_WAIT_US : LOGIN_ISSUER_WAIT_US,
+                    use_metadata);
 }
 
-/* NULL, or why he gets none. */
-static const char *fill(struct exchange *x, const struct login_row *issuer, const json_t *claims,
-                        struct put_token *ret)
-{
-    const json_t *who = claim_of(claims, issuer->who.len ? issuer->who : bytes_str("sub"));
-    struct bytes name = bytes_of(json_string_value(who), json_string_length(who));
+/* ---- starting and resuming ---- */
 
-    *ret = (struct put_token){.lasts_ms = issuer->lasts_ms ? issuer->lasts_ms : ROLEBOOK_TOKEN_MS};
-    if (!name.len || name.len > TOKEN_ROW_NAME_MAX || !wire_text_ok(name))
-        return "the name claim is missing, is not verified, or is over 128 bytes long";
-    ret->token.name = arena_bytes(&x->mem, name);
-    ret->token.login = arena_bytes(&x->mem, issuer->name);
-    list_roles(x, issuer, claims, &ret->token);
-    if (!ret->token.roles_n)
-        return "the issuer authenticated you, but none of your claims maps to a role";
-    if (count_held(&x->hub->rolebook, &ret->token) >= LOGIN_TOKENS_MAX)
-        return "you have 64 tokens already: revoke some, or wait until they expire";
-    return NULL;
-}
-
-static const struct rolebook_entry *find_issuer(const struct rolebook *book, struct bytes name)
-{
-    return !name.len && book->logins_n == 1 ? rolebook_first(book, TABLE_ID_LOGIN)
-                                            : rolebook_find(book, TABLE_ID_LOGIN, name);
-}
-
-bool login_check(struct exchange *x, struct bytes issuer, struct bytes proof, struct put_token *ret)
+static void begin(struct exchange *x, struct bytes name, struct login login, login_step *first)
 {
     static const struct token_rate rate = {LOGIN_PER_SECOND, LOGIN_PER_SECOND};
-    const struct rolebook_entry *e = find_issuer(&x->hub->rolebook, issuer);
-    const char *why = "the cluster trusts no issuer of this name";
-    json_t *claims = NULL;
 
     if (!http_auth_may_sign_in(x))
-        return false;
+        return;
     if (!token_bucket_take(&x->hub->logins, rate, x->hub->now_us, 1, /* reserve_permille= */ 0)) {
-        x->answer.retry = "1";
-        answer_error(
-            x, 429, "busy",
-            "too many logins are in progress on this host: try again, or use another host");
-        return false;
+        refuse_as_busy(x);
+        return;
     }
-    if (e)
-        claims = jwt_check(proof.len <= LOGIN_PROOF_MAX ? proof : (struct bytes){0}, &e->login,
-                           clock_wall_us(), &why);
-    if (claims)
-        why = fill(x, &e->login, claims, ret);
-    if (why)
-        http_auth_refuse_login(
-            x, arena_printf(&x->mem, "%s%s", e && !claims ? "the ID token is invalid: " : "", why));
-    json_decref(claims);
-    return !why;
+    const struct login_row *issuer = find_issuer(x, name);
+
+    if (!issuer)
+        return;
+    struct login *l = x->work = arena_alloc(&x->mem, sizeof(*l));
+
+    *l = login;
+    l->issuer = arena_bytes(&x->mem, issuer->name);
+    l->since_us = x->hub->now_us;
+    first(x, l, issuer);
+}
+
+void login_with_token(struct exchange *x, struct bytes issuer, struct bytes id_token,
+                      login_accepted *accepted)
+{
+    struct login l = {.accepted = accepted};
+
+    if (id_token.len <= LOGIN_PROOF_MAX)
+        l.id_token = arena_bytes(&x->mem, id_token);
+    begin(x, issuer, l, verify);
+}
+
+void login_with_code(struct exchange *x, struct bytes issuer, const struct oidc_grant *grant,
+                     login_accepted *accepted)
+{
+    if (!*grant->code || !*grant->verifier ||
+        strlen(grant->code) + strlen(grant->verifier) + strlen(grant->redirect_uri) >
+            LOGIN_PROOF_MAX)
+        answer_error(
+            x, 400, "bad_request",
+            "code and code_verifier must not be empty, and are limited to 16 KiB with redirect_uri");
+    else
+        begin(x, issuer, (struct login){.grant = copy_grant(grant, &x->mem), .accepted = accepted},
+              await_metadata);
+}
+
+void login_discover(struct exchange *x, struct bytes issuer, login_discovered *discovered)
+{
+    begin(x, issuer, (struct login){.discovered = discovered}, await_metadata);
+}
+
+bool login_resume(struct exchange *x)
+{
+    struct login *l = x->work;
+
+    if (!l)
+        return false;
+    const struct login_row *issuer = x->gone ? NULL : find_issuer(x, l->issuer);
+
+    if (x->gone)
+        answer_error(x, 400, "bad_request", "the client has closed the connection");
+    else if (issuer)
+        l->step(x, l, issuer);
+    return true;
 }

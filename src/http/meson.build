@@ -11,9 +11,11 @@ kith_http_sources = files(
     'feed.c',
     'http.c',
     'http_stream.c',
+    'issuer_cache.c',
     'json.c',
     'jwt.c',
     'login.c',
+    'login_claims.c',
     'messages.c',
     'replies.c',
     'http_auth.c',
@@ -38,7 +40,7 @@ kith_http_sources = files(
     '../api/model/member_same.c',
 )
 kith_http_deps = [
-    kith_auth_dep, kith_base_dep, kith_client_dep, kith_daemon_dep, kith_flags_dep, kith_os_dep, kith_pki_dep,
+    kith_auth_dep, kith_base_dep, kith_client_dep, kith_daemon_dep, kith_flags_dep, kith_oidc_dep, kith_os_dep, kith_pki_dep,
     kith_store_dep, kith_view_dep, kith_wire_dep, czmq, gnutls, jansson, md, microhttpd, threads, wslay,
 ]
 kith_http = static_library(

@@ -16,9 +16,21 @@ struct worker {
     atomic_bool ended;
     worker_function *run, *destroy;
     void *data;
+    bool counted; /* in `reserved` */
 };
 
 static atomic_uint reserved; /* not in the hub, which a thread may outlive */
+
+static struct worker *worker_new(void *data, worker_function *destroy)
+{
+    struct worker *w = mem_alloc(sizeof(*w));
+
+    atomic_init(&w->references, 1);
+    atomic_init(&w->ended, false);
+    w->destroy = destroy;
+    w->data = data;
+    return w;
+}
 
 void *worker_reserve(struct exchange *x, size_t size, worker_function *destroy)
 {
@@ -30,13 +42,9 @@ void *worker_reserve(struct exchange *x, size_t size, worker_function *destroy)
                      WORKERS_MAX);
         return NULL;
     }
-    struct worker *w = x->worker = mem_alloc(sizeof(*w));
-
-    atomic_init(&w->references, 1);
-    atomic_init(&w->ended, false);
-    w->destroy = destroy;
-    w->data = mem_alloc(size);
-    return w->data;
+    x->worker = worker_new(mem_alloc(size), destroy);
+    x->worker->counted = true;
+    return x->worker->data;
 }
 
 void worker_release(struct worker *w)
@@ -45,8 +53,8 @@ void worker_release(struct worker *w)
         return;
     w->destroy(w->data);
     mem_free(w->data);
+    atomic_fetch_sub(&reserved, w->counted);
     mem_free(w);
-    atomic_fetch_sub(&reserved, 1);
 }
 
 static void *work(void *arg)
@@ -60,15 +68,14 @@ static void *work(void *arg)
     return NULL;
 }
 
-static void park(struct exchange *x)
+void worker_poll(struct exchange *x)
 {
     x->state = EXCHANGE_PARKED;
     x->until_us = x->hub->now_us + POLL_US;
 }
 
-void worker_start(struct exchange *x, worker_function *run)
+static bool start_thread(struct worker *w, worker_function *run)
 {
-    struct worker *w = x->worker;
     pthread_attr_t attributes;
     pthread_t thread;
 
@@ -78,14 +85,36 @@ void worker_start(struct exchange *x, worker_function *run)
     pthread_attr_init(&attributes);
     pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
     pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    if (pthread_create(&thread, &attributes, work, w) == 0) {
-        park(x);
-    } else {
+    bool started = pthread_create(&thread, &attributes, work, w) == 0;
+
+    if (!started)
         atomic_fetch_sub(&w->references, 1);
+    pthread_attr_destroy(&attributes);
+    return started;
+}
+
+void worker_start(struct exchange *x, worker_function *run)
+{
+    if (start_thread(x->worker, run))
+        worker_poll(x);
+    else
         answer_error(x, 503, "busy",
                      "this host cannot start a thread: try again, or use another host");
-    }
-    pthread_attr_destroy(&attributes);
+}
+
+struct worker *worker_spawn(void *data, worker_function *run, worker_function *destroy)
+{
+    struct worker *w = worker_new(data, destroy);
+
+    if (start_thread(w, run))
+        return w;
+    worker_release(w);
+    return NULL;
+}
+
+void *worker_result(const struct worker *w)
+{
+    return atomic_load(&w->ended) ? w->data : NULL;
 }
 
 bool worker_has_ended(struct exchange *x)
@@ -96,7 +125,7 @@ bool worker_has_ended(struct exchange *x)
     else if (atomic_load(&x->worker->ended))
         return true;
     else
-        park(x);
+        worker_poll(x);
     return false;
 }
 

@@ -23,7 +23,16 @@ void worker_start(struct exchange *x, worker_function *run);
 bool worker_has_ended(struct exchange *x);
 /* Not while the work runs. */
 void *worker_data(const struct exchange *x);
-/* For exchange_deinit(). May be given NULL. */
+
+/* Starts work at once that does not count towards WORKERS_MAX: the caller limits it, and need not be an exchange.
+ * Takes over `data`, from mem_alloc(). NULL: no thread could be started, and the data are destroyed. */
+struct worker *worker_spawn(void *data, worker_function *run, worker_function *destroy);
+/* The data, or NULL while the work runs. */
+void *worker_result(const struct worker *w);
+/* Has the route's handler called again shortly. */
+void worker_poll(struct exchange *x);
+
+/* For exchange_deinit(), and after worker_spawn(). May be given NULL. */
 void worker_release(struct worker *w);
 
 #endif

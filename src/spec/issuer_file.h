@@ -1,7 +1,7 @@
 #ifndef KITH_SPEC_ISSUER_FILE_H
 #define KITH_SPEC_ISSUER_FILE_H
 /*
- * An OpenID Connect issuer as users write it (docs/guides/secure/rbac.md):
+ * An OpenID Connect issuer as users write it (docs/guides/secure/oidc.md):
  *
  *     issuer: company
  *     url: https://id.example.com

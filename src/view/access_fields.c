@@ -97,6 +97,8 @@ static const struct column issuer_items[] = {
     {.name = "name", .title = "ISSUER", .field = "name"},
     {.name = "url", .title = "URL", .field = "issuer"},
     {.name = "client", .title = "CLIENT", .field = "client"},
+    {.name = "client_secret_from", .title = "SECRET", .wide = true, .field = "client_secret"},
+    {.name = "refreshes_keys", .title = "REFRESHES KEYS", .field = "refresh"},
     {.name = "who", .title = "NAME BY", .wide = true, .field = "who"},
     {.name = "scopes", .title = "SCOPES", .wide = true, .field = "scopes"},
     {.name = "lasts_ms", .field = "lasts_ms"},

@@ -367,18 +367,24 @@ void acl_token_delete(struct exchange *x)
 
 /* ---- logins ---- */
 
+static void give_login_token(struct exchange *x, struct put_token *request)
+{
+    make(x, request, /* secret= */ (struct bytes){0});
+}
+
 void acl_login(struct exchange *x)
 {
+    if (login_resume(x))
+        return;
     struct consul_reader r = {.mem = &x->mem};
     struct bytes method = {0}, proof = {0};
-    struct put_token request;
     json_t *body = consul_parse(buf_bytes(&x->body), &r.why);
 
     if (!body || consul_take_member(&r, body, "AuthMethod", ROLE_ROW_LABEL_MAX, &method) ||
         consul_take_member(&r, body, "BearerToken", LOGIN_PROOF_MAX, &proof))
         answer_error(x, 400, "bad_request", "%s", r.why);
-    else if (login_check(x, method, proof, &request))
-        make(x, &request, /* secret= */ (struct bytes){0});
+    else
+        login_with_token(x, method, proof, give_login_token);
     json_decref(body);
 }
 

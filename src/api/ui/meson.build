@@ -7,7 +7,7 @@ web_pages = files(
     'pages/log-search.js', 'pages/logs-page.js',
     'pages/manifest.webmanifest', 'pages/map.js', 'pages/messages.js', 'pages/overview.js', 'pages/parts.js', 'pages/queues.js', 'pages/rows.js',
     'pages/rules.js', 'pages/series.js', 'pages/service.js', 'pages/services.js', 'pages/settings-page.js', 'pages/settings.js',
-    'pages/sign.js', 'pages/stacks.js', 'pages/state.js', 'pages/style.css', 'pages/theme.js', 'pages/traffic.js', 'pages/view.js', 'pages/words.js',
+    'pages/sign.js', 'pages/sso.js', 'pages/stacks.js', 'pages/state.js', 'pages/style.css', 'pages/theme.js', 'pages/traffic.js', 'pages/view.js', 'pages/words.js',
     'pages/worker.js',
 )
 chart = '/usr/share/javascript/chart.js/chart.min.js' # Debian's libjs-chart.js

@@ -179,24 +179,47 @@ void native_ways_in(struct exchange *x)
 
         for (uint32_t i = 0; i < e->login.scopes_n; i++)
             json_array_append_new(scopes, text_of(e->login.scopes[i]));
-        json_array_append_new(all, json_pack("{so so so so}", "name", text_of(e->login.name), "url",
-                                             text_of(e->login.issuer), "client",
-                                             text_of(e->login.client), "scopes", scopes));
+        json_array_append_new(all, json_pack("{so so so so sb}", "name", text_of(e->login.name),
+                                             "url", text_of(e->login.issuer), "client",
+                                             text_of(e->login.client), "scopes", scopes,
+                                             "confidential", e->login.client_secret.len > 0));
     }
     native_answer(x, 200, all);
 }
 
+static void show_authorization_endpoint(struct exchange *x, const json_t *metadata)
+{
+    const char *url = oidc_text(metadata, "authorization_endpoint");
+
+    if (*url)
+        native_answer(x, 200, json_pack("{ss}", "authorization_endpoint", url));
+    else
+        answer_error(x, 404, "not_found", "the issuer has no authorization endpoint");
+}
+
+void native_login_endpoint(struct exchange *x)
+{
+    if (!login_resume(x))
+        login_discover(x, x->match.args[0], show_authorization_endpoint);
+}
+
 void native_login(struct exchange *x)
 {
-    json_t *body = native_body(x);
-    const char *issuer = "", *proof;
-    struct put_token request;
+    json_t *body = login_resume(x) ? NULL : native_body(x);
+    const char *issuer = "", *id_token;
+    struct oidc_grant grant = {0};
 
     if (!body)
         return;
-    if (json_unpack(body, "{s?s ss !}", "issuer", &issuer, "id_token", &proof) != 0)
-        answer_error(x, 400, "bad_request", "a login needs an id_token, and may name its issuer");
-    else if (login_check(x, bytes_str(issuer), bytes_str(proof), &request))
-        native_give_token(x, &request);
+    if (json_unpack(body, "{s?s ss !}", "issuer", &issuer, "id_token", &id_token) == 0)
+        login_with_token(x, bytes_str(issuer), bytes_str(id_token), native_give_token);
+    else if (json_unpack(body, "{s?s ss ss ss !}", "issuer", &issuer, "code", &grant.code,
+                         "code_verifier", &grant.verifier, "redirect_uri",
+                         &grant.redirect_uri) == 0)
+        login_with_code(x, bytes_str(issuer), &grant, native_give_token);
+    else
+        answer_error(
+            x, 400, "bad_request",
+            "a login needs either id_token, or code, code_verifier and redirect_uri, and may name its issuer");
     json_decref(body);
 }

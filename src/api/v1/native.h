@@ -77,6 +77,7 @@ void native_revoke_token(struct exchange *x);
 void native_issuers(struct exchange *x);
 void native_drop_issuer(struct exchange *x);
 void native_ways_in(struct exchange *x);
+void native_login_endpoint(struct exchange *x);
 void native_login(struct exchange *x);
 
 /* Backups of data: backups.c. */

@@ -78,6 +78,7 @@ static const struct route routes[] = {
     {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/issuers/:", native_drop_issuer},
     {METHOD_GET, ROUTE_OPEN, "/api/v1/login", native_ways_in},
     {METHOD_POST, ROUTE_OPEN, "/api/v1/login", native_login},
+    {METHOD_GET, ROUTE_OPEN, "/api/v1/login/:", native_login_endpoint},
     {METHOD_GET, ROUTE_READS, "/api/v1/bridges", native_bridges},
     {METHOD_GET, ROUTE_READS, "/api/v1/bridges/:", native_bridge},
     {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/bridges/:", native_end_bridge},

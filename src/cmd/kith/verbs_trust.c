@@ -102,7 +102,7 @@ static const struct verb verbs[] = {
      "returns.\n",
      "kith token revoke ci --ack all", kith_token_revoke},
     {"issuer apply", "FILE", 1, 1, F(ACK), "set up single sign-on with OpenID Connect",
-     "The issuer's keys are fetched now, and not again until the next apply. See\n"
+     "The issuer's keys are fetched now, and hosts refresh them when people log in. See\n"
      "docs/guides/secure/oidc.md.\n",
      "kith issuer apply issuer.yaml", kith_issuer_apply},
     {"issuer list", "", 0, 0, 0, "list the OpenID Connect issuers", NULL, "kith issuer ls",

@@ -268,6 +268,7 @@ static int open_http(struct daemon *d)
         .names_n = f->names_n,
         .domains = all->dns.names,
         .domains_n = all->dns.domains_n,
+        .data = all->data,
         .lookups = all->lookups,
         .token = buf_bytes(&d->pass),
         .self = d->identity.id,

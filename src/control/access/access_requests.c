@@ -1,9 +1,11 @@
 #include "control/access/access_requests.h"
 
 #include "auth/access_text.h"
+#include "base/label.h"
 #include "control/access/bus_holders.h"
 #include "control/common/reply.h"
 #include "control/federation/bridge_permissions.h"
+#include "control/secrets/sealing.h"
 #include "wire/frame.h"
 #include "wire/text.h"
 
@@ -205,6 +207,7 @@ static void put_login(struct access_ask *a, const void *request)
     const struct put_login *r = request;
     const struct rolebook *rolebook = &a->context->rolebook;
     struct bytes name = r->login.name, unknown = unknown_role(rolebook, &r->login);
+    struct bytes secret = r->login.client_secret;
     bool there = rolebook_find(rolebook, TABLE_ID_LOGIN, name) != NULL;
     struct buf value = {0};
 
@@ -216,6 +219,11 @@ static void put_login(struct access_ask *a, const void *request)
     else if (unknown.len)
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "there is no role " BYTES_FMT,
                   BYTES_ARG(unknown));
+    else if (secret.len &&
+             (!label_ok(secret) || !state_get(a->turn->state, TABLE_ID_SECRET, secret)))
+        turn_fail(
+            a->turn, a->in, FAIL_CODE_REJECTED,
+            "client_secret_from: there is no secret of that name: create it with `kith secret set`");
     else if (!there && rolebook->logins_n >= LOGINS_MAX)
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "a cluster has %u issuers at most",
                   LOGINS_MAX);
@@ -241,6 +249,34 @@ static void logins(struct access_ask *a, const void *request)
     send(a, WIRE_LOGIN_LIST, &says);
 }
 
+static void open_client_secret(struct access_ask *a, const void *request)
+{
+    const struct get_client_secret *r = request;
+    const struct rolebook_entry *e = rolebook_find(&a->context->rolebook, TABLE_ID_LOGIN, r->login);
+    struct client_secret says = {0};
+
+    /* The socket's owner can read this host's key anyway. No role gives access to the value. */
+    if (a->in->socket != SOCKET_LOCAL || a->in->who.kind != PRINCIPAL_KIND_LOCAL ||
+        a->in->rights->token) {
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_ALLOWED,
+                  "only the daemon itself reads a client secret");
+        return;
+    }
+    if (!e || !label_ok(e->login.client_secret)) {
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND, "the issuer has no client secret");
+        return;
+    }
+    const char *why =
+        sealing_open(&says.value, a->context, a->turn->state, e->login.client_secret, &a->mem);
+
+    if (why)
+        turn_fail(a->turn, a->in, FAIL_CODE_NOT_READY, "the issuer's client secret %s", why);
+    else
+        send(a, WIRE_CLIENT_SECRET, &says);
+    if (says.value.len)
+        keys_wipe((void *)(uintptr_t)says.value.data, says.value.len);
+}
+
 /* ---- all of them ---- */
 
 static const struct {
@@ -259,6 +295,7 @@ static const struct {
     {WIRE_GET_BUS_KEY, true, bus_holders_answer},
     {WIRE_GET_LOGINS, false, logins},
     {WIRE_PUT_LOGIN, true, put_login},
+    {WIRE_GET_CLIENT_SECRET, false, open_client_secret},
 };
 
 bool access_receive(struct context *c, struct turn *t, const struct incoming *in)

@@ -726,6 +726,7 @@ static const struct line lines[] = {
     ALL(PUT_TOKEN, GRANT, ACCESS),
     BY(REVOKE_TOKEN, revoke_token),
     ALL(PUT_LOGIN, GRANT, ACCESS),
+    ALL(GET_CLIENT_SECRET, GRANT, ANY),
 };
 
 static enum needs_result read_request(struct needs *n, const struct line *line,

@@ -171,9 +171,19 @@ static void set(const struct sealing *s, const struct context *c, struct turn *t
     buf_deinit(&text);
 }
 
+static const struct login_row *issuer_using(const struct context *c, struct bytes name)
+{
+    const struct rolebook_entry *e = rolebook_first(&c->rolebook, TABLE_ID_LOGIN);
+
+    while (e && !bytes_equal(e->login.client_secret, name))
+        e = rolebook_next(e);
+    return e ? &e->login : NULL;
+}
+
 static void drop(const struct context *c, struct turn *t, const struct incoming *in,
                  struct bytes name)
 {
+    const struct login_row *issuer = issuer_using(c, name);
     struct buf text = {0};
     struct users users;
 
@@ -193,6 +203,11 @@ static void drop(const struct context *c, struct turn *t, const struct incoming 
             "the secret " BYTES_FMT
             " is the value of a telemetry header: change that with `kith telemetry set` first",
             BYTES_ARG(name));
+    } else if (issuer) {
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "the secret " BYTES_FMT " is used by the issuer " BYTES_FMT
+                  ": change or remove the issuer first",
+                  BYTES_ARG(name), BYTES_ARG(issuer->name));
     } else if (users.n) {
         print_users(&text, &users);
         turn_fail(t, in, FAIL_CODE_REJECTED,

@@ -4,7 +4,7 @@ import {note, openDialog} from "./dialog.js";
 import {overview} from "./overview.js";
 import {button, icon, link as linkTo, said} from "./parts.js";
 import {services} from "./services.js";
-import {leave, openSignIn, signInByLink} from "./sign.js";
+import {leave, openSignIn, signInByIssuer, signInByLink} from "./sign.js";
 import {allowed, draw, identity, lapse, link, refreshes, session, start, touchAll} from "./state.js";
 import {h, render} from "./view.js";
 import {span} from "./words.js";
@@ -208,6 +208,7 @@ if ("serviceWorker" in navigator)
     navigator.serviceWorker.register(trusted ? trusted.createScriptURL("/ui/worker.js") : "/ui/worker.js").catch(() => {});
 
 void signInByLink(); /* first, so that the page does not start with the session that the link replaces */
+void signInByIssuer();
 start(drawPage);
 setInterval(() => {
     if (!document.hidden)

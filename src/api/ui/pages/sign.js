@@ -1,9 +1,10 @@
 /* Signing in and out. */
-import {keepKey, signIn, signOut} from "./api.js";
+import {get, keepKey, signIn, signOut} from "./api.js";
 import {openDialog} from "./dialog.js";
 import {retryLogs} from "./logs.js";
 import {button} from "./parts.js";
 import {choose, chosen} from "./settings.js";
+import {CALLBACK, beginLogin, finishLogin} from "./sso.js";
 import {open, renewSession, session} from "./state.js";
 import {h} from "./view.js";
 
@@ -22,11 +23,23 @@ async function enter(token) {
     retryLogs();
 }
 
-/** @param {() => void} [then] what was to be done when it turned out that one has to sign in */
-export function openSignIn(then) {
-    let problem = "";
+/** @param {() => void} [then] what was to be done when it turned out that one has to sign in @param {string} [problem] why the last attempt failed */
+export function openSignIn(then, problem = "") {
     let busy = false;
+    /** @type {import("./sso.js").Issuer[] | null} */
+    let issuers = null;
     openDialog("Sign in", (redraw, close) => {
+        const fail = (/** @type {Error} */ error) => {
+            problem = error.message;
+            redraw();
+        };
+        if (!issuers) {
+            issuers = [];
+            get("/login").then((found) => {
+                issuers = found;
+                redraw();
+            }, fail);
+        }
         if (!session.possible) {
             return h("div", null,
                 h("p", null, "Signing in from another host requires TLS, so that the token does not cross the network unencrypted."),
@@ -55,7 +68,9 @@ export function openSignIn(then) {
                 field.focus();
             },
         },
-        h("p", null, "Sign in with your own token from ", h("code", null, "kith token create"), ", or with the token of this host, which has all permissions. To print it, run this on the host:"),
+        h("div", {class: "menu"}, issuers.map((issuer) =>
+            button(`Sign in with ${issuer.name}`, () => void beginLogin(issuer).catch(fail), {key: issuer.name, class: "main"}))),
+        h("p", null, issuers.length ? "Or sign in" : "Sign in", " with your own token from ", h("code", null, "kith token create"), ", or with the token of this host, which has all permissions. To print it, run this on the host:"),
         h("pre", null, "sudo cat /var/lib/kith/http.token"),
         h("label", {for: "token"}, "Token"),
         h("input", {
@@ -86,5 +101,17 @@ export async function signInByLink() {
         await enter(decodeURIComponent(match[1]));
     } catch {
         openSignIn();
+    }
+}
+
+/** The issuer has sent the browser back. */
+export async function signInByIssuer() {
+    if (location.pathname !== CALLBACK)
+        return;
+    try {
+        await enter(await finishLogin());
+    } catch (error) {
+        await renewSession();
+        openSignIn(undefined, /** @type {Error} */ (error).message);
     }
 }

@@ -4,6 +4,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/login/oidc.h"
 #include "cmd/kith/operator_dir.h"
+#include "oidc/fetch.h"
 #include "os/file.h"
 #include "spec/encoding.h"
 #include "wire/gen/access.h"
@@ -132,12 +133,22 @@ static const json_t *choose_issuer(const json_t *all, const char *name)
     return NULL;
 }
 
-static int trade(struct kith *k, const char *url, const json_t *issuer, struct buf *proof)
+/* As oidc_fetch(), but reports a failure. */
+static json_t *ask_host(const char *url, const char *body)
 {
-    json_t *request =
-        json_pack("{ss ss}", "issuer", oidc_text(issuer, "name"), "id_token", buf_cstr(proof));
+    struct buf why = {0};
+    json_t *json = oidc_fetch(&(struct oidc_request){.url = url, .body = body}, &why);
+
+    if (!json)
+        kith_failed("%s", buf_cstr(&why));
+    buf_deinit(&why);
+    return json;
+}
+
+static int trade(struct kith *k, const char *url, const json_t *request)
+{
     char *body = json_dumps(request, JSON_COMPACT);
-    json_t *given = body ? oidc_fetch(url, body) : NULL;
+    json_t *given = body ? ask_host(url, body) : NULL;
     const json_t *roles = json_object_get(given, "roles");
     struct buf token = {0}, said = {0};
 
@@ -157,27 +168,24 @@ static int trade(struct kith *k, const char *url, const json_t *issuer, struct b
     buf_deinit(&said);
     json_decref(given);
     free(body);
-    json_decref(request);
     return status;
 }
 
 static int by_issuer(struct kith *k, const char *peer)
 {
-    struct buf url = {0}, proof = {0};
-    int status = KITH_FAILED;
+    struct buf url = {0};
 
     buf_str(&url, peer);
     while (url.data[url.len - 1] == '/')
         url.len--;
     buf_str(&url, "/api/v1/login");
-    json_t *all = oidc_fetch(buf_cstr(&url), /* body= */ NULL);
+    json_t *all = ask_host(buf_cstr(&url), /* body= */ NULL);
     const json_t *issuer = all ? choose_issuer(all, kith_word(k, 1)) : NULL;
+    json_t *request = issuer ? oidc_log_in(issuer, ask_timeout_ms(k, BROWSER_MS)) : NULL;
+    int status = request ? trade(k, buf_cstr(&url), request) : KITH_FAILED;
 
-    if (issuer && oidc_log_in(issuer, ask_timeout_ms(k, BROWSER_MS), &proof) == KITH_DONE)
-        status = trade(k, buf_cstr(&url), issuer, &proof);
+    json_decref(request);
     json_decref(all);
-    keys_wipe(proof.data, proof.len);
-    buf_deinit(&proof);
     buf_deinit(&url);
     return status;
 }

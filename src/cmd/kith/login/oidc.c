@@ -1,7 +1,9 @@
 #include "cmd/kith/login/oidc.h"
 
 #include "cmd/kith/ask.h"
+#include "oidc/issuer.h"
 #include "pki/base64url.h"
+#include "pki/keys.h"
 #include "store/identity.h"
 
 #include <arpa/inet.h>
@@ -28,15 +30,6 @@ struct flow {
 };
 
 /* ---- forms ---- */
-
-static void add_field(struct buf *out, const char *name, const char *value)
-{
-    if (out->len && out->data[out->len - 1] != '?')
-        buf_byte(out, '&');
-    buf_printf(out, "%s=", name);
-    for (const unsigned char *c = (const unsigned char *)value; *c; c++)
-        buf_printf(out, isalnum(*c) || strchr("-._~", *c) ? "%c" : "%%%02X", *c);
-}
 
 /* Of a request's first line. Appends nothing where there is none of that name. */
 static void read_field(struct buf *out, const char *request, const char *name)
@@ -98,13 +91,13 @@ static void write_question(struct flow *f, struct buf *url)
     buf_str(url, oidc_text(f->says, "authorization_endpoint"));
     if (!strchr(buf_cstr(url), '?'))
         buf_byte(url, '?');
-    add_field(url, "response_type", "code");
-    add_field(url, "client_id", oidc_text(f->issuer, "client"));
-    add_field(url, "redirect_uri", buf_cstr(&f->back));
-    add_field(url, "scope", buf_cstr(&scope));
-    add_field(url, "state", buf_cstr(&f->state));
-    add_field(url, "code_challenge", buf_cstr(&challenge));
-    add_field(url, "code_challenge_method", "S256");
+    oidc_add_field(url, "response_type", "code");
+    oidc_add_field(url, "client_id", oidc_text(f->issuer, "client"));
+    oidc_add_field(url, "redirect_uri", buf_cstr(&f->back));
+    oidc_add_field(url, "scope", buf_cstr(&scope));
+    oidc_add_field(url, "state", buf_cstr(&f->state));
+    oidc_add_field(url, "code_challenge", buf_cstr(&challenge));
+    oidc_add_field(url, "code_challenge_method", "S256");
     buf_deinit(&scope);
     buf_deinit(&challenge);
 }
@@ -189,34 +182,38 @@ static int await_code(struct flow *f, int timeout_ms)
     return f->code.len ? KITH_DONE : KITH_FAILED;
 }
 
-static int redeem(struct flow *f, struct buf *ret)
+static json_t *login_body(struct flow *f)
 {
-    struct buf form = {0};
+    const char *name = oidc_text(f->issuer, "name");
+    struct oidc_grant grant = {.code = buf_cstr(&f->code),
+                               .verifier = buf_cstr(&f->verifier),
+                               .redirect_uri = buf_cstr(&f->back),
+                               .client = oidc_text(f->issuer, "client")};
+    struct buf token = {0}, why = {0};
+    json_t *body = NULL;
 
-    add_field(&form, "grant_type", "authorization_code");
-    add_field(&form, "code", buf_cstr(&f->code));
-    add_field(&form, "redirect_uri", buf_cstr(&f->back));
-    add_field(&form, "client_id", oidc_text(f->issuer, "client"));
-    add_field(&form, "code_verifier", buf_cstr(&f->verifier));
-    json_t *answer = oidc_fetch(oidc_text(f->says, "token_endpoint"), buf_cstr(&form));
-    int status = answer ? KITH_DONE : KITH_FAILED;
-
-    buf_str(ret, oidc_text(answer, "id_token"));
-    if (answer && !ret->len)
-        status = kith_failed("the issuer returned no ID token: check that the client is an "
-                             "OpenID Connect client");
-    json_decref(answer);
-    buf_deinit(&form);
-    return status;
+    if (json_is_true(json_object_get(f->issuer, "confidential")))
+        body = json_pack("{ss ss ss ss}", "issuer", name, "code", grant.code, "code_verifier",
+                         grant.verifier, "redirect_uri", grant.redirect_uri);
+    else if (oidc_redeem(&token, f->says, &grant, &why))
+        body = json_pack("{ss ss}", "issuer", name, "id_token", buf_cstr(&token));
+    if (!body)
+        kith_failed("%s", why.len ? buf_cstr(&why) : "the issuer's authorization code is not text");
+    keys_wipe(token.data, token.len);
+    buf_deinit(&token);
+    buf_deinit(&why);
+    return body;
 }
 
-int oidc_log_in(const json_t *issuer, int timeout_ms, struct buf *ret)
+json_t *oidc_log_in(const json_t *issuer, int timeout_ms)
 {
+    struct buf url = {0}, why = {0};
     struct flow f = {
-        .issuer = issuer, .says = oidc_discover(oidc_text(issuer, "url")), .listener = -1};
-    bool known = f.says && oidc_is_safe(oidc_text(f.says, "authorization_endpoint"));
-    int status = known ? listen_here(&f) : KITH_FAILED;
-    struct buf url = {0};
+        .issuer = issuer, .says = oidc_discover(oidc_text(issuer, "url"), &why), .listener = -1};
+    int status = *oidc_text(f.says, "authorization_endpoint")
+                     ? listen_here(&f)
+                     : kith_failed("%s", f.says ? "the issuer has no authorization endpoint"
+                                                : buf_cstr(&why));
 
     if (status == KITH_DONE) {
         draw(&f.state);
@@ -226,8 +223,8 @@ int oidc_log_in(const json_t *issuer, int timeout_ms, struct buf *ret)
         open_browser(buf_cstr(&url));
         status = await_code(&f, timeout_ms);
     }
-    if (status == KITH_DONE)
-        status = redeem(&f, ret);
+    json_t *body = status == KITH_DONE ? login_body(&f) : NULL;
+
     if (f.listener >= 0)
         close(f.listener);
     json_decref(f.says);
@@ -236,5 +233,6 @@ int oidc_log_in(const json_t *issuer, int timeout_ms, struct buf *ret)
     buf_deinit(&f.verifier);
     buf_deinit(&f.code);
     buf_deinit(&url);
-    return status;
+    buf_deinit(&why);
+    return body;
 }

@@ -1,0 +1,11 @@
+# Layer 6: requests to OpenID Connect issuers, for kith and kithd.
+kith_oidc_deps = [kith_base_dep, kith_os_dep, kith_wire_dep, curl_header, jansson]
+kith_oidc = static_library(
+    'kith_oidc',
+    files('fetch.c', 'issuer.c'),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    dependencies: kith_oidc_deps,
+)
+kith_oidc_dep = declare_dependency(link_with: kith_oidc, include_directories: kith_inc, dependencies: kith_oidc_deps)
