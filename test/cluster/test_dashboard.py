@@ -9,6 +9,7 @@ import itertools
 import json
 import os
 import re
+import shutil
 import sys
 import threading
 
@@ -248,6 +249,65 @@ def alerts_are_looked_after_and_silenced(cluster, b):
     b.click("button", "End silence")
     wait("it has ended", lambda: not peer.ask("alerts", "silences"), 20)
     well(b)
+
+
+def roll_back_is_offered_only_after_a_bad_change(cluster, b):
+    """Not for a version that has worked. A failed job is one problem, although it is also an alert."""
+    peer, flag = cluster.peers[0], os.path.join(cluster.folder, "broken")
+    job = "service: report\njob: manual\nrun: {exec: [%s]}\n"
+    flaky = "service: flaky\nrun: {exec: [/bin/sleep, '%d']}\ncheck: {exec: [/usr/bin/test, '!', -e, %s], every: 1s}\n"
+
+    def offers(path):
+        """Whether the overview has the button, once it has read what that depends on."""
+        b.open(ui(peer))
+        b.sees("1 problem needs attention")
+        eventually(path, lambda: b.run("return performance.getEntriesByName(arguments[0]).length", url(peer, "/api/v1" + path)))
+        b.driver.execute_async_script("setTimeout(() => requestAnimationFrame(arguments[0]), 200)")
+        return ("button", "Roll back") in b.tree()
+
+    open_signed_in(b, peer)
+    for seconds in (1000, 1001):
+        apply(peer, flaky % (seconds, flag))
+        wait("a proven version", lambda: get(peer, "/api/v1/services/flaky/rollout")[0]["versions"][0]["state"] == "good", 60)
+    with open(flag, "w", encoding="ascii"):
+        expect("for a failure that no change caused", offers("/services/flaky/rollout"), False)
+    os.remove(flag)
+    apply(peer, flaky % (1001, flag) + "count: 2\n")
+    b.open(ui(peer, "changes"))
+    b.click("button", "Undo")
+    b.sees("Undo the change of flaky")
+    b.click("button", "Undo")
+    wait("the count to be undone too", lambda: service(peer, "flaky")["count"] == 1, 30)
+    peer.kith("stop", "flaky")
+
+    apply(peer, job % "/bin/true")
+    peer.kith("run", "report")
+    apply(peer, job % "/bin/false")
+    peer.kith("run", "report", check=False)
+    wait("its alert", lambda: [a for a in peer.ask("alerts") if a["rule"] == "job-failed"], 60)
+    b.open(ui(peer))
+    b.sees("the last run of job report failed")
+    b.sees("1 problem needs attention")
+    b.find("button", "Roll back")
+    peer.kith("stop", "report")
+    for name in ("flaky", "report"):
+        peer.kith("rm", name)
+    wait("no alert", lambda: not peer.ask("alerts"), 60)
+
+
+def hosts_show_their_disks(cluster, b):
+    """The table has the percentage that df has, and a host's page has the free space."""
+    peer = cluster.peers[0]
+    b.look(1440)
+    b.open(ui(peer, "hosts"))
+    shown = eventually("each host's disk", lambda: b.run("""
+        const at = [...document.querySelectorAll("#hosts thead th")].findIndex((th) => th.innerText === "Disk");
+        const cells = [...document.querySelectorAll("#hosts tr.row")].map((row) => parseInt(row.children[at].innerText));
+        return cells.length === 3 && !cells.some(isNaN) && cells;"""))
+    usage = shutil.disk_usage(peer.data)
+    expect("percentages %s" % shown, [abs(p - 100 * usage.used / (usage.used + usage.free)) < 3 for p in shown], [True] * 3)
+    b.open(ui(peer, "hosts/h2"))
+    b.sees("free on disk")
 
 
 def rules_are_changed_and_receivers_kept(cluster, b):
@@ -626,7 +686,8 @@ run: {exec: [sh, -c, "seq -f 'line %%g %s' 3000; echo paid twice; exec sleep 100
 
 STORY = (
     the_first_view_is_small_and_says_that_all_is_well, an_operator_finds_and_mends_by_mouse, and_by_keys_alone,
-    it_speaks_to_a_screen_reader_and_stands_still, what_stays_in_sight_is_not_drawn_anew, alerts_are_looked_after_and_silenced,
+    it_speaks_to_a_screen_reader_and_stands_still, what_stays_in_sight_is_not_drawn_anew,
+    roll_back_is_offered_only_after_a_bad_change, hosts_show_their_disks, alerts_are_looked_after_and_silenced,
     rules_are_changed_and_receivers_kept, an_operator_drains_a_host_by_keys_alone,
     a_specification_is_changed_with_the_difference_in_sight, an_instance_tells_how_its_checks_went, far_hosts_are_on_a_map,
     services_are_grouped_by_stack, logs_are_searched,

@@ -85,6 +85,8 @@ function subject(a) {
         return link(`services/${encodeURIComponent(name)}/${encodeURIComponent(slot)}`, said(a.subject), {class: "name"});
     if (of === "service")
         return serviceLink(a.subject);
+    if (of === "receiver")
+        return link("settings", said(a.subject), {class: "name"});
     if (of === "volume")
         return link("data", said(a.subject), {class: "name"});
     if (of === "queue" || of === "stream")

@@ -53,7 +53,14 @@ function undoing(c) {
         return () => void withService(service, start);
     if (c.kind === "start")
         return () => void withService(service, stop);
-    if (c.kind === "rollback" || (c.kind === "apply" && service && !service.includes(",") && !saidOf(c).includes("created")))
+    /* Not a rollback, which would leave the count as the apply has set it. */
+    if (c.kind === "apply" && service && !service.includes(",") && !/\b(created|unchanged) /.test(saidOf(c))) {
+        return () => confirm({
+            title: `Undo the change of ${service}`, does: "Undo", preview: () => ["Its version and count return to what they were before this change."],
+            run: () => run("POST", `/commands/${c.id}/undo`),
+        });
+    }
+    if (c.kind === "rollback")
         return () => void withService(service, rollBack);
     if (c.kind === "drain")
         return () => void withHost(c.args.node, undrain);
@@ -86,8 +93,11 @@ function followers(commands) {
         const next = about(c).map((thing) => last.get(thing)).filter((each) => each !== undefined).pop();
         if (next)
             found.set(c.id, next);
-        if (commandState(c).tone !== "bad")
-            about(c).forEach((thing) => last.set(thing, c));
+        if (commandState(c).tone === "bad")
+            continue;
+        about(c).forEach((thing) => last.set(thing, c));
+        if (c.kind === "undo")
+            found.set(c.args.command, c);
     }
     return found;
 }

@@ -5,6 +5,7 @@ import {cutOff, hostState, instanceState} from "./health.js";
 import {map} from "./map.js";
 import {button, empty, heading, hostLink, link, missing, panel, said, serviceLink, state, when} from "./parts.js";
 import {table} from "./rows.js";
+import {latest} from "./series.js";
 import {filter} from "./services.js";
 import {openSignIn} from "./sign.js";
 import {allowed, session, use} from "./state.js";
@@ -38,6 +39,20 @@ function load(permille) {
         return "–";
     return h("span", {class: "share"}, h("span", {class: "bar", "aria-hidden": "true"}, h("span", {class: "load", style: {"flex-grow": String(permille)}}),
         h("span", {class: "rest", style: {"flex-grow": String(1000 - permille)}})), `${Math.round(permille / 10)} %`);
+}
+
+const DISK_EVERY_MS = 60000;
+
+/**
+ * Load reports have no disk usage, so it is read from the host's history. The table asks only for the rows in sight.
+ * @param {Host} m
+ * @returns {{used: string, free: number | null}}
+ */
+function disk(m) {
+    /** @type {import("./series.js").Series[]} */
+    const series = m.state === "alive" && use(`/history?series=host%2Fdisk&series=host%2Fdisk_free&node=${m.id}&from=2m`, () => false, DISK_EVERY_MS).data?.series || [];
+    const [percent, free] = ["host/disk", "host/disk_free"].map((name) => latest(series.find((s) => s.series === name)?.values || []));
+    return {used: percent === null ? "–" : `${Math.round(percent)} %`, free};
 }
 
 /** @param {Host} m */
@@ -78,7 +93,8 @@ function all(members, text) {
                     {name: "Runs", kind: "wide narrow", cell: (m) => isGone(m) ? "–" : String(m.instances)},
                     {name: "CPU", kind: "middle", cell: (m) => load(isGone(m) ? undefined : m.load?.cpu_permille)},
                     {name: "Memory", kind: "wide share-of", cell: (m) => load(isGone(m) ? undefined : m.load?.memory_permille)},
-                    {name: "Away", kind: "wide narrow", cell: away},
+                    {name: "Disk", kind: "wide narrow", cell: (m) => disk(m).used},
+                    {name: "Away", kind: "widest narrow", cell: away},
                     {name: "Tags", kind: "widest", cell: (m) => said(Object.entries(m.tags).map(([k, v]) => `${k}=${v}`).join(", "), "cut")},
                     {name: "", kind: "end act", cell: (m) => actions(m, cut)},
                 ],
@@ -114,12 +130,13 @@ function one(m, cut) {
     /** @type {Instance[]} */
     const here = (instances.data || []).filter((/** @type {Instance} */ i) => i.node === m.id);
     const tags = Object.entries(m.tags);
+    const {free} = disk(m);
     return {
         title: m.name,
         content: [
             heading(m.name, [condition(m), actions(m, cut)]),
             h("p", {class: "facts"}, said(m.addr), " · ", hostState(m.state).word, " since ", when(m.since), isGone(m) ? null : [" · ", away(m), m.name === session.name ? "" : " away"], " · ",
-                `${m.capacity.cpu_millis / 1000} CPUs, ${size(m.capacity.memory_bytes)}`,
+                `${m.capacity.cpu_millis / 1000} CPUs, ${size(m.capacity.memory_bytes)}`, free === null ? null : ` · ${size(free)} free on disk`,
                 tags.length ? [" · ", said(tags.map(([k, v]) => `${k}=${v}`).join(", "))] : null),
             m.clock_off_ms ? h("p", {class: "banner"}, `Its clock is ${Math.abs(m.clock_off_ms / 1000)} s ${m.clock_off_ms > 0 ? "ahead" : "behind"}: check NTP on that host.`) : null,
             isGone(m) ? ranHere(m) : panel("Runs here", !instances.data ? missing(instances, openSignIn) : here.length ? h("ul", {class: "last parts"}, here.map((i) => {

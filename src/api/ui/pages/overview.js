@@ -37,22 +37,36 @@ function reason(s, asks) {
 }
 
 /**
- * Whether its present version is from today: then going back is the likely way out.
+ * Whether a change is the likely cause: the current version has never worked, and the one before it did.
  * @param {Service} s
- * @param {Command[]} commands
  */
-function changedLately(s, commands) {
-    const last = commands.find((c) => c.kind === "apply" && commandState(c).tone !== "bad" && (c.args.service || "").split(", ").includes(s.name));
-    return last !== undefined && Date.now() - Date.parse(last.at) < 86400000 && !saidOf(last).includes(`created ${s.name}`);
+function brokenByChange(s) {
+    const name = encodeURIComponent(s.name);
+    const about = (/** @type {import("./state.js").Happened} */ e) => e.subject === s.name;
+    /** @type {{back: string, versions: Array<{at: string, runs: boolean, state: string}>} | null} */
+    const rollout = use(`/services/${name}/rollout`, about).data;
+    const [current, ...earlier] = rollout?.versions.slice(rollout.versions.findIndex((v) => v.runs)) || [];
+    if (!current?.runs || !earlier.length || rollout?.back)
+        return false;
+    if (!s.job)
+        return current.state !== "good" && earlier.some((v) => v.state === "good");
+    /** @type {import("./health.js").Run[]} newest first */
+    const runs = use(`/jobs/${name}`, about).data || [];
+    const since = runs.filter((r) => Date.parse(r.started || r.last || "") >= Date.parse(current.at));
+    return since[0]?.result === "failed" && !since.some((r) => r.result === "ok") && runs[since.length]?.result === "ok";
 }
 
-/** @param {Service[]} services @param {Command[]} commands @returns {Problem[]} */
-function ofServices(services, commands) {
-    const unwell = services.filter((s) => ["bad", "wait"].includes(serviceState(s).tone) && (s.desired === "running" || !isRun(s)));
-    unwell.sort((a, b) => Number(serviceState(b).tone === "bad") - Number(serviceState(a).tone === "bad"));
-    return unwell.slice(0, SHOWN).map((s, at) => {
+/** @param {Service[]} services those that are not healthy, the worst first */
+function unhealthy(services) {
+    return services.filter((s) => ["bad", "wait"].includes(serviceState(s).tone) && (s.desired === "running" || !isRun(s)))
+        .sort((a, b) => Number(serviceState(b).tone === "bad") - Number(serviceState(a).tone === "bad"));
+}
+
+/** @param {Service[]} services @returns {Problem[]} */
+function ofServices(services) {
+    return services.map((s, at) => {
         const {tone} = serviceState(s);
-        const back = changedLately(s, commands);
+        const back = at < EXPLAINED && isRun(s) && brokenByChange(s);
         return {
             key: "service " + s.name,
             tone,
@@ -124,17 +138,27 @@ function ofHosts(members) {
     return found;
 }
 
-/** @param {Problem[]} problems @param {Service[]} services @param {Member[]} members */
-function verdict(problems, services, members) {
-    const tones = [...problems.map((p) => p.tone), ...openAlerts().map((a) => a.severity === "critical" ? "bad" : "wait")];
-    const worst = tones.includes("bad") ? "bad" : tones.includes("wait") ? "wait" : "good";
-    const n = tones.filter((tone) => tone === "bad" || tone === "wait").length;
+/**
+ * The severity of each thing that needs attention. An alert that repeats a problem of this page is not counted again.
+ * @param {Array<Pick<Problem, "key" | "tone">>} problems
+ */
+function needAttention(problems) {
+    const urgent = problems.filter((p) => p.tone === "bad" || p.tone === "wait");
+    const keys = new Set(urgent.map((p) => p.key));
+    const repeats = (/** @type {import("./alerts.js").Alert} */ a) => a.rule === "no-majority" ? keys.has("cut off")
+        : ["job-failed", "no-room", "not-mended"].includes(a.rule) && a.series.startsWith("service/") && keys.has("service " + a.subject);
+    return [...urgent.map((p) => p.tone), ...openAlerts().filter((a) => !repeats(a)).map((a) => a.severity === "critical" ? "bad" : "wait")];
+}
+
+/** @param {string[]} tones @param {Service[]} services @param {Member[]} members */
+function verdict(tones, services, members) {
+    const worst = tones.includes("bad") ? "bad" : tones.length ? "wait" : "good";
     const run = services.filter((s) => s.desired === "running");
     const alive = members.filter((m) => m.state === "alive").length;
     return h("section", {class: "verdict " + worst},
         icon(worst === "good" ? "good" : "bad"),
         h("div", null,
-            h("h1", {tabindex: "-1"}, worst === "good" ? "Everything is healthy" : `${count(n, "problem needs", "problems need")} attention`),
+            h("h1", {tabindex: "-1"}, worst === "good" ? "Everything is healthy" : `${count(tones.length, "problem needs", "problems need")} attention`),
             h("p", null, `${count(alive, "host")} ${alive === 1 ? "runs" : "run"} ${count(run.reduce((sum, s) => sum + s.running, 0), "instance")} of ${
                 count(run.length, "service")}.`)));
 }
@@ -182,12 +206,15 @@ export function overview() {
         return {title: "Overview", content: [h("h1", {tabindex: "-1"}, "Overview"), missing(waits, openSignIn)]};
     }
     const done = commands.data || [];
-    const problems = [...ofServices(services.data, done), ...(services.whole ? ofNone(services.data) : []), ...ofHosts(members.data)];
+    const failing = unhealthy(services.data);
+    const problems = [...ofServices(failing.slice(0, SHOWN)), ...(services.whole ? ofNone(services.data) : []), ...ofHosts(members.data)];
+    const tones = needAttention([...problems, ...failing.slice(SHOWN).map((s) => ({key: "service " + s.name, tone: serviceState(s).tone}))]);
     return {
-        title: problems.length ? `${problems.length} to look at` : "Everything is healthy",
+        title: tones.length ? `${tones.length} to look at` : "Everything is healthy",
         content: [
-            verdict(problems, services.data, members.data),
+            verdict(tones, services.data, members.data),
             problems.length ? h("ul", {class: "problems", "aria-label": "Problems"}, problems.map(card)) : null,
+            failing.length > SHOWN ? h("p", null, link("services", count(failing.length - SHOWN, "more service is", "more services are") + " not healthy")) : null,
             h("div", {class: "tiles"},
                 tile("services", "services", services.data.map(serviceState)),
                 tile("hosts", "hosts", members.data.map((/** @type {Member} */ m) => hostState(m.state)))),
