@@ -1,8 +1,8 @@
 #ifndef KITH_HTTP_JWT_H
 #define KITH_HTTP_JWT_H
 /*
- * Verifies an OpenID Connect ID token offline, with the keys in the login_row that it is given. Sources: RFC 7515, 7517,
- * 7518, 7519 and 8037; OpenID Connect Core 1.0, 3.1.3.7.
+ * Verifies an OpenID Connect ID token offline, with the keys in the login_row that it is given. Sources: RFC 7515,
+ * 7517, 7518, 7519 and 8037; OpenID Connect Core 1.0, 3.1.3.7.
  *
  * Accepted signatures are RSA with at least 2048 bits (RS256, RS384, RS512, PS256), ES256, ES384 and Ed25519. The token
  * names its algorithm, but only a key of that type is tried. Keys and key URLs inside the token are ignored.

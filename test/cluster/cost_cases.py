@@ -140,6 +140,7 @@ PARSERS = {
         "issuer_file_read": [("claims", 6, lambda n: "issuer: a\nurl: https://id.example\nclient: k\nclaims: [%s]"
                               % items(n, "{claim: g, is: v@, roles: [r]}"))],
         "policy_read": POLICY + JSON,
+        "oidc_public_keys": [("keys", 20, lambda n: '{"keys": [%s]}' % items(n, '{"kty": "OKP", "kid": "@", "x": "AQ"}'))],
         "jwt_check": [("keys", 20, lambda n: '{"keys": [%s]}' % items(n, '{"kty": "oct", "kid": "@"}'))],
     },
     "audit": {WHOLE: BYTES + [("lines", 20, lambda n: seed("audit/lines") * n), ("heads", 5, lambda n: seed("audit/head") * n)]},

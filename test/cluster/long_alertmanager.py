@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Skipped, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from test_access import write  # noqa: E402
 
@@ -26,7 +26,10 @@ UNTIL_S = 90
 @contextlib.contextmanager
 def alertmanager(cluster):
     config = write(cluster, "alertmanager.yml", "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n")
-    command = [cluster.alertmanager, "--config.file", config, "--storage.path", os.path.join(cluster.folder, "alertmanager"),
+    # Debian's build reads its templates from /usr/share, so it gets the package's in a mount namespace of its own.
+    share = os.path.join(os.path.dirname(cluster.alertmanager), "../share")
+    command = ["unshare", "-m", "--propagation", "private", "sh", "-c", 'mount --bind "$0" /usr/share && exec "$@"', share,
+               cluster.alertmanager, "--config.file", config, "--storage.path", os.path.join(cluster.folder, "alertmanager"),
                "--web.listen-address", ADDRESS, "--web.route-prefix", "/prefix", "--cluster.listen-address="]
     with subprocess.Popen(command, stderr=subprocess.DEVNULL) as process:
         try:
@@ -76,6 +79,8 @@ def the_alert_is_repeated_and_resolved(cluster):
 
 
 def main():
+    if subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode != 0:
+        raise Skipped("cannot create a mount namespace here")
     program = fetched(["prometheus-alertmanager"], "usr/bin/prometheus-alertmanager")
     with Cluster(2, net=NET) as cluster:
         cluster.alertmanager = program

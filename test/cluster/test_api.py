@@ -678,6 +678,8 @@ def roles_and_tokens(cluster):
     expect("removed", call(peer, "DELETE", "/roles/ci")[0], 200)
     expect("no issuer", (get(peer, "/issuers"), get(peer, "/login"), call(peer, "DELETE", "/issuers/company")[0]), ([], [], 404))
     expect("so no login", call(peer, "POST", "/login", {"id_token": "a.b.c"})[0], 403)
+    expect("nor a place to log in", call(peer, "GET", "/login/company")[0], 403)
+    expect("a code without its verifier", call(peer, "POST", "/login", {"code": "a", "redirect_uri": "b"})[0], 400)
 
 
 def the_audit_log_is_read_in_pages(cluster):

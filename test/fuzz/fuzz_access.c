@@ -3,6 +3,7 @@
 #include "api/consul/policy.h"
 #include "auth/bearer.h"
 #include "http/jwt.h"
+#include "oidc/issuer.h"
 #include "spec/issuer_file.h"
 #include "spec/role_file.h"
 
@@ -32,6 +33,18 @@ static void read_roles(struct bytes text, struct arena *mem)
     buf_deinit(&out);
 }
 
+static void read_key_set(struct bytes text)
+{
+    json_t *set = json_loadb((const char *)text.data, text.len, 0, /* error= */ NULL);
+    struct buf keys = {0}, why = {0};
+    bool usable = oidc_public_keys(&keys, set, &why);
+
+    assert(usable == (keys.len > 0) && usable == (why.len == 0) && keys.len <= LOGIN_ROW_KEYS_MAX);
+    json_decref(set);
+    buf_deinit(&keys);
+    buf_deinit(&why);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct bytes text = bytes_of(data, size);
@@ -44,6 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const char *why;
 
     read_roles(text, &mem);
+    read_key_set(text);
     spec_errors_init(&errors, "fuzz", text, &mem);
     (void)issuer_file_read(&issuer, text, &mem, &errors);
     if (!policy_read(&role, text, &mem))

@@ -604,6 +604,21 @@ static void without_a_right_nothing_is_changed(void **state)
     }
 }
 
+static void only_the_daemon_reads_a_client_secret(void **state)
+{
+    struct world *w = *state;
+    struct get_client_secret request = {.login = bytes_str("company")};
+
+    give(w, role("everything", "grant *"));
+    assert_false(ask(w, 0, "everything", WIRE_GET_CLIENT_SECRET, &request));
+    assert_true(world_refused(w, "only the daemon itself"));
+    knock(w, 0, PRINCIPAL_KIND_OPERATOR, WIRE_GET_CLIENT_SECRET,
+          encoded(WIRE_GET_CLIENT_SECRET, &request));
+    assert_true(world_refused(w, "only the daemon itself"));
+    assert_false(ask(w, 0, NULL, WIRE_GET_CLIENT_SECRET, &request));
+    assert_true(world_refused(w, "has no client secret"));
+}
+
 static void a_name_cannot_be_taken_from_another_service(void **state)
 {
     struct world *w = *state;
@@ -1046,6 +1061,7 @@ int main(void)
         STORY(a_later_role_of_the_same_name_is_not_theirs),
         STORY(nothing_is_written_for_older_members),
         STORY(without_a_right_nothing_is_changed),
+        STORY(only_the_daemon_reads_a_client_secret),
         STORY(a_name_cannot_be_taken_from_another_service),
         STORY(a_service_gets_no_more_than_who_applies_it),
         STORY(whatever_names_a_thing_of_the_host_needs_the_host),
