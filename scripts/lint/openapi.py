@@ -9,7 +9,7 @@ import re
 import sys
 from typing import Any, Iterator
 
-import yaml
+import yaml  # type: ignore[import]
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers  # noqa: E402

@@ -130,7 +130,8 @@ def the_dashboard_explains_a_refusal(cluster, b):
 def the_secret_stays_sealed(cluster, _):
     """No response, log or file of a host has it, and it cannot be removed while it is in use."""
     first = cluster.peers[0]
-    shown = first.kith("issuer", "ls", "-o", "json") + "".join(ask(first, "GET", "/api/v1/" + p, owner(first))[2] for p in ("login", "issuers"))
+    shown = first.kith("issuer", "ls", "-o", "json")
+    shown += "".join(ask(first, "GET", "/api/v1/" + p, owner(first))[2] for p in ("login", "issuers"))
     expect(shown, ("s3cr3t" in shown, '"client_secret_from"' in shown), (False, True))
     os.remove(os.path.join(cluster.folder, "secret"))
     found = subprocess.run(["grep", "-rlaD", "skip", "s3cr3t", cluster.folder], capture_output=True, text=True, check=False)
