@@ -4,6 +4,7 @@
 #include "control/placement/place.h"
 #include "control/scaling/work.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define WHOLE     1000u                   /* an instance */
@@ -121,6 +122,7 @@ static void look_back(const struct demand *d, struct demand_entry *own, kith_tim
     own->quiet_us = told ? before->quiet_us : now_us;
     kith_time others_us = now_us; /* as they know it */
 
+    assert(d->items || !d->count);
     for (uint32_t i = 0; i < d->count; i++) {
         const struct demand_entry *one = &d->items[i];
 
