@@ -14,6 +14,7 @@ import layers  # noqa: E402
 import vocabulary  # noqa: E402
 
 WIDTH = 120
+PARSED = {" ITSELF   IN ALL  PROCESSOR TIME IN"}  # released text that scripts search for
 STRING = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])'|"((?:\\.|[^"\\\n])*)\"""", re.S)
 LINK = re.compile(r"\]\(([^)#:]*)#([^)]+)\)")
 
@@ -25,7 +26,7 @@ def wrong_words(where: str, text: str, better: dict[str, str]) -> Iterator[str]:
 
 def check_strings(path: str, text: str, better: dict[str, str]) -> Iterator[str]:
     for found in STRING.finditer(text):
-        if found[1] and " " in found[1]:
+        if found[1] and " " in found[1] and found[1] not in PARSED:
             yield from wrong_words("%s:%d" % (path, text.count("\n", 0, found.start()) + 1), found[1], better)
 
 

@@ -127,7 +127,7 @@ void profile_text(struct buf *out, const json_t *report, bool wide)
         buf_str(out, i ? "\n" : "");
         show_instance(out, instance);
     }
-    show_table(out, cpu, " ITSELF   IN ALL  CPU TIME IN", style.rows);
+    show_table(out, cpu, " ITSELF   IN ALL  PROCESSOR TIME IN", style.rows);
     show_flame(out, cpu, "CPU time", style.least);
     show_table(out, waits, " ASLEEP  WAITING FOR          IN", style.rows);
     if (wide)
