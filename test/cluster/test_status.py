@@ -110,6 +110,18 @@ def the_doctor_checks_a_new_host(cluster):
     expect(said, "Not a directory" in said, True)
 
 
+def a_restarting_host_is_not_called_dead(cluster):
+    peer = cluster.peers[2]
+    peer.process.terminate()
+    peer.wait_end(30)
+    try:
+        wait("the finding", lambda: b"h3 is restarting" in kith(cluster, "status").stdout, 30)
+        expect("failures", findings(cluster, "status")["hosts"], "")
+    finally:
+        peer.start()
+        cluster.wait_alive(60)
+
+
 def lost_hosts_are_found(cluster):
     """By both commands. The second one costs the quorum."""
     config = "data: %s\n" % cluster.peers[0].data
@@ -128,7 +140,7 @@ def main():
     with Cluster(3, net=NET) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, a_healthy_cluster_has_no_problems, a_crashing_service_is_named, keys_are_those_of_the_http_api,
-                         errors_have_codes, the_doctor_checks_a_new_host, lost_hosts_are_found))
+                         errors_have_codes, the_doctor_checks_a_new_host, a_restarting_host_is_not_called_dead, lost_hosts_are_found))
 
 
 if __name__ == "__main__":

@@ -32,7 +32,11 @@ static const void *fetch(struct findings *f, const char *check, enum wire_kind k
 
 static void check_host(struct findings *f, const struct member_info *m)
 {
-    if (m->state != MEMBER_STATE_ALIVE)
+    if (m->state == MEMBER_STATE_DEAD && m->back_ms)
+        findings_add(f, FINDING_WARNING, "hosts",
+                     "Its daemon is expected back. Its instances keep running.",
+                     BYTES_FMT " is restarting", BYTES_ARG(m->name));
+    else if (m->state != MEMBER_STATE_ALIVE)
         findings_add(f, m->state == MEMBER_STATE_DEAD ? FINDING_FAILED : FINDING_WARNING, "hosts",
                      ADVICE(f,
                             "Check it with `kith probe " BYTES_FMT
