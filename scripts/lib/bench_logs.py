@@ -7,6 +7,7 @@ import subprocess
 import time
 from typing import Callable
 
+import bench_scale_step
 import bench_scrape
 import images
 import procfs
@@ -15,7 +16,7 @@ from cluster import wait
 from docker_engine import DockerEngine
 from networked import NetworkedCluster
 
-PARTS = ("lines", "scrape")
+PARTS = ("lines", "scrape", "step")
 LINES = 1_000_000
 ROUNDS = 5
 CPU_MAX = 0.5
@@ -95,4 +96,6 @@ def logs(options: argparse.Namespace) -> Rows:
         lines(rows, options.rounds or ROUNDS)
     if "scrape" in options.rows:
         bench_scrape.run(rows)
+    if "step" in options.rows:
+        bench_scale_step.scale_step(rows)
     return rows

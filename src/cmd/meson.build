@@ -169,7 +169,7 @@ kith_files = files(
     'kith/bridges.c',
     'kith/change.c',
     'kith/check.c',
-    'kith/compat_0_1.c',
+    'kith/older_daemon.c',
     'kith/compose.c',
     'kith/connect.c',
     'kith/copy.c',

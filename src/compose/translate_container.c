@@ -94,10 +94,10 @@ static void translate_sysctls(struct translation *t, struct container_spec *cont
 static double log_file_bytes(const char *text)
 {
     static const char prefixes[] = "kmgtp";
-    char *unit;
+    char *unit = NULL;
     double bytes = *text >= '0' && *text <= '9' ? strtod(text, &unit) : 0;
 
-    if (!(bytes > 0))
+    if (!unit || !(bytes > 0))
         return 0;
     unit += *unit == ' ';
     const char *prefix = *unit ? strchr(prefixes, tolower((unsigned char)*unit)) : NULL;
@@ -119,10 +119,14 @@ static void translate_logging(struct translation *t)
     if (translation_is_ignored(t, "logging") || translation_is_ignored(t, "logging.options"))
         return;
     t->spec->logs.local = tree_is(logging, "driver", "none");
+    if (tree_is(logging, "driver", "journald"))
+        translation_note(t, "logs reach journald only after `kith telemetry set --logs journald`");
     TREE_EACH (item, tree_get(logging, "options")) {
         int64_t count = 0;
 
-        if (strcmp(item->key, "max-size") == 0) {
+        if (strcmp(item->key, "max-size") == 0 && strcmp(item->text, "-1") == 0) {
+            translation_note(t, "logs are never unlimited: set max-size to keep more than 50 MiB");
+        } else if (strcmp(item->key, "max-size") == 0) {
             if (!((file_bytes = log_file_bytes(item->text)) > 0))
                 compose_error(t->c, item->at, "max-size must be a size such as 10m");
         } else if (strcmp(item->key, "max-file") == 0) {

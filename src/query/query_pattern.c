@@ -29,8 +29,8 @@ static void give_back(void *data, void *mem)
     (void)mem; /* all of it goes together */
 }
 
-static struct query_pattern *compile(struct bytes text, uint32_t options, struct arena *mem,
-                                     const char **ret_why)
+static struct query_pattern *compile(struct bytes text, uint32_t options, uint32_t newline,
+                                     struct arena *mem, const char **ret_why)
 {
     struct query_pattern *p = arena_alloc(mem, sizeof(*p));
     pcre2_general_context *memory = pcre2_general_context_create(get, give_back, mem);
@@ -39,6 +39,7 @@ static struct query_pattern *compile(struct bytes text, uint32_t options, struct
     int error;
 
     pcre2_set_max_pattern_length(how, PATTERN_MAX);
+    pcre2_set_newline(how, newline);
     p->code = pcre2_compile(text.data ? text.data : (PCRE2_SPTR) "", text.len,
                             PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | options, &error, &at, how);
     if (!p->code) {
@@ -58,7 +59,7 @@ const struct query_pattern *query_pattern_new(struct bytes text, struct arena *m
 {
     const char *why;
 
-    return compile(text, /* options= */ 0, mem, &why);
+    return compile(text, /* options= */ 0, PCRE2_NEWLINE_LF, mem, &why);
 }
 
 static int spend_step(pcre2_callout_block *at, void *arg)
@@ -74,8 +75,8 @@ static int spend_step(pcre2_callout_block *at, void *arg)
 const struct query_pattern *query_pattern_for_lines(struct bytes text, struct arena *mem,
                                                     const char **ret_why)
 {
-    struct query_pattern *p =
-        compile(text, PCRE2_MATCH_INVALID_UTF | PCRE2_AUTO_CALLOUT, mem, ret_why);
+    struct query_pattern *p = compile(text, PCRE2_MATCH_INVALID_UTF | PCRE2_AUTO_CALLOUT,
+                                      PCRE2_NEWLINE_ANYCRLF, mem, ret_why);
 
     if (p) {
         p->budget = arena_alloc(mem, sizeof(*p->budget));

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,6 +17,8 @@
 #define MARK_STARTS   0x80u
 #define MARK_STREAM   0x03u
 #define MARKS_AT_ONCE 256
+#define LINE_SEARCH   (16 << 10)
+#define UNFINISHED    "out.new"
 
 static struct outlog_name file_name(const char *prefix, uint64_t offset)
 {
@@ -87,7 +90,7 @@ static uint64_t count_marks(int fd, const struct outlog_segment *s, uint64_t off
     return low;
 }
 
-static void close_marks(int fd)
+static void close_file(int fd)
 {
     if (fd >= 0)
         close(fd);
@@ -98,7 +101,7 @@ uint64_t outlog_marks_until(int dir_fd, const struct outlog_segment *s, uint64_t
     int fd = open_marks(dir_fd, s);
     uint64_t count = count_marks(fd, s, offset, INT64_MAX);
 
-    close_marks(fd);
+    close_file(fd);
     return count;
 }
 
@@ -113,7 +116,7 @@ uint64_t outlog_marks_after(int dir_fd, const struct outlog_segment *s, int64_t 
         offset = s->offset;
     else if (index - earlier < s->marks)
         offset = mark_at(fd, s, index - earlier).offset;
-    close_marks(fd);
+    close_file(fd);
     return offset < s->offset ? s->offset : offset < end ? offset : end;
 }
 
@@ -138,7 +141,7 @@ void outlog_marks_read(int dir_fd, const struct outlog_segment *s, uint64_t from
                 buf_append(out, &m, sizeof(m));
         }
     }
-    close_marks(fd);
+    close_file(fd);
 }
 
 /* ---- segments ---- */
@@ -157,7 +160,7 @@ static void describe_marks(int dir_fd, struct outlog_segment *s)
         s->first_ms = mark_at(fd, s, 0).wall_ms;
     if (s->marks > 0 && !s->legacy) /* legacy marks lag behind the output */
         s->last_ms = mark_at(fd, s, s->marks - 1).wall_ms;
-    close_marks(fd);
+    close_file(fd);
 }
 
 static bool describe_segment(int dir_fd, const char *name, struct outlog_segment *ret)
@@ -220,7 +223,7 @@ static struct outlog_segments list_once(int dir_fd)
     DIR *dir = fd < 0 ? NULL : fdopendir(fd);
 
     if (!dir) {
-        close_marks(fd);
+        close_file(fd);
         return s;
     }
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
@@ -260,6 +263,73 @@ void outlog_segment_remove(int dir_fd, uint64_t offset)
     unlinkat(dir_fd, file_name("at-", offset).s, 0);
 }
 
+/* ---- retention ---- */
+
+/* The start of a line, if there is one nearby, from which the segment's end and its marks take at most `bytes`. */
+static uint64_t find_cut(int dir_fd, int data_fd, const struct outlog_segment *s, uint64_t bytes)
+{
+    uint64_t end = s->offset + s->len, cut = end - (s->len < bytes ? s->len : bytes);
+    char text[LINE_SEARCH];
+
+    for (uint64_t marks; cut < end; cut += (end - cut + marks - bytes) / OUTLOG_MARK_BYTES + 1) {
+        marks = (s->marks - outlog_marks_until(dir_fd, s, cut) + 1) * OUTLOG_MARK_BYTES;
+        if (end - cut + marks <= bytes)
+            break;
+    }
+    ssize_t got = pread(data_fd, text, sizeof(text), (off_t)(cut - s->offset));
+    const char *newline = got > 0 ? memchr(text, '\n', (size_t)got) : NULL;
+
+    return newline ? cut + (uint64_t)(newline - text) + 1 : cut;
+}
+
+static int create_file(int dir_fd, const char *name)
+{
+    return openat(dir_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+}
+
+static bool copy_marks(int dir_fd, const struct outlog_segment *s, uint64_t from)
+{
+    struct buf marks = {0}, file = {0};
+    int fd = create_file(dir_fd, outlog_marks_name(from).s);
+
+    outlog_marks_read(dir_fd, s, from, s->offset + s->len, &marks);
+    for (size_t at = 0; at < marks.len; at += sizeof(struct outlog_mark)) {
+        struct outlog_mark *m = (void *)(marks.data + at);
+        uint64_t raw[2];
+
+        m->offset = m->offset > from ? m->offset : from;
+        outlog_mark_encode(raw, m);
+        buf_append(&file, raw, sizeof(raw));
+    }
+    bool copied = fd >= 0 && write(fd, file.data, file.len) == (ssize_t)file.len;
+
+    close_file(fd);
+    buf_deinit(&marks);
+    buf_deinit(&file);
+    return copied;
+}
+
+/* Copies the end of a closed segment into a new one, which appears whole or not at all. */
+static bool copy_end(int dir_fd, const struct outlog_segment *s, uint64_t bytes)
+{
+    int from_fd = openat(dir_fd, outlog_data_name(s->offset).s, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    uint64_t cut = find_cut(dir_fd, from_fd, s, bytes), end = s->offset + s->len;
+    bool possible = from_fd >= 0 && cut > s->offset && cut < end;
+    int to_fd = possible ? create_file(dir_fd, UNFINISHED) : -1;
+    off_t at = (off_t)(cut - s->offset);
+    bool copied = to_fd >= 0 && sendfile(to_fd, from_fd, &at, end - cut) == (ssize_t)(end - cut) &&
+                  copy_marks(dir_fd, s, cut) &&
+                  renameat(dir_fd, UNFINISHED, dir_fd, outlog_data_name(cut).s) == 0;
+
+    if (possible && !copied) {
+        unlinkat(dir_fd, UNFINISHED, 0);
+        unlinkat(dir_fd, outlog_marks_name(cut).s, 0);
+    }
+    close_file(from_fd);
+    close_file(to_fd);
+    return copied;
+}
+
 uint32_t outlog_segments_trim(int dir_fd, const struct outlog_segments *s, uint64_t max_bytes,
                               int64_t oldest_ms)
 {
@@ -274,7 +344,13 @@ uint32_t outlog_segments_trim(int dir_fd, const struct outlog_segments *s, uint6
         if (total <= max_bytes && oldest->last_ms >= oldest_ms)
             break;
         total -= outlog_segment_disk_bytes(oldest);
+        uint64_t room = total < max_bytes ? max_bytes - total : 0;
+        bool shortened = room > max_bytes / 4 && oldest->last_ms >= oldest_ms &&
+                         copy_end(dir_fd, oldest, room < OUTLOG_COPY_MAX ? room : OUTLOG_COPY_MAX);
+
         outlog_segment_remove(dir_fd, oldest->offset);
+        if (shortened)
+            break;
     }
     return removed;
 }

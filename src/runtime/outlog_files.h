@@ -18,6 +18,7 @@
 #include "wire/gen/logs.h"
 
 #define OUTLOG_MARK_BYTES 16
+#define OUTLOG_COPY_MAX   (32u << 20) /* the service's output is not read during a copy */
 
 /* Describes the output from `offset` to the next mark. */
 struct outlog_mark {
@@ -51,7 +52,8 @@ uint64_t outlog_segment_disk_bytes(const struct outlog_segment *s);
 void outlog_segment_remove(int dir_fd, uint64_t offset);
 
 /* Removes the oldest segments while all together exceed `max_bytes`, or their last output is before `oldest_ms`. The
- * last segment stays, because it may be open and because it holds the current offset. Returns how many it removed. */
+ * last segment stays, because it may be open and because it holds the current offset. A segment from the time
+ * of a larger retention is replaced by its end. Returns how many it removed entirely. */
 uint32_t outlog_segments_trim(int dir_fd, const struct outlog_segments *s, uint64_t max_bytes,
                               int64_t oldest_ms);
 

@@ -69,6 +69,8 @@ static void print_bound(struct buf *out, enum schema_type type, uint64_t bound)
         print_time(out, bound * KITH_MS);
     else if (type == SCHEMA_DURATION_US)
         print_time(out, bound);
+    else if (type == SCHEMA_SIZE)
+        units_print_size(out, bound);
     else
         buf_printf(out, "%llu", (unsigned long long)bound);
 }
@@ -78,7 +80,7 @@ static void refuse_bounds(struct schema_context *c, const struct schema_key *key
 {
     struct buf bounds = {0};
 
-    if (key->max && key->type != SCHEMA_SIZE && key->type != SCHEMA_MILLIS) {
+    if (key->max && (key->type != SCHEMA_SIZE || key->min) && key->type != SCHEMA_MILLIS) {
         buf_str(&bounds, " (");
         print_bound(&bounds, key->type, key->min);
         buf_str(&bounds, " to ");

@@ -53,16 +53,6 @@ static void print_ms_or_off(struct buf *out, uint32_t ms)
         print_ms(out, ms);
 }
 
-static void print_size(struct buf *out, uint64_t bytes)
-{
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-    size_t i = 0;
-
-    for (; i < 4 && bytes && bytes % 1024 == 0; i++)
-        bytes /= 1024;
-    buf_printf(out, "%llu%s", (unsigned long long)bytes, units[i]);
-}
-
 static void print_millis(struct buf *out, uint64_t millis)
 {
     if (millis % 1000)
@@ -231,9 +221,9 @@ static void write_resources(struct buf *out, const struct service_spec *s)
     if (r->cpu_millis)
         print_millis(item(&l, "cpu"), r->cpu_millis);
     if (r->memory_bytes)
-        print_size(item(&l, "memory"), r->memory_bytes);
+        units_print_size(item(&l, "memory"), r->memory_bytes);
     if (r->disk_bytes)
-        print_size(item(&l, "disk"), r->disk_bytes);
+        units_print_size(item(&l, "disk"), r->disk_bytes);
     if (r->devices) {
         item(&l, "devices");
         buf_printf(out, "{" BYTES_FMT ": ", BYTES_ARG(r->device));
@@ -247,11 +237,11 @@ static void write_resources(struct buf *out, const struct service_spec *s)
     if (u->cpu_millis)
         print_millis(item(&inner, "cpu"), u->cpu_millis);
     if (u->memory_bytes)
-        print_size(item(&inner, "memory"), u->memory_bytes);
+        units_print_size(item(&inner, "memory"), u->memory_bytes);
     if (u->processes)
         buf_printf(item(&inner, "processes"), "%u", u->processes);
     if (u->disk_bytes)
-        print_size(item(&inner, "disk"), u->disk_bytes);
+        units_print_size(item(&inner, "disk"), u->disk_bytes);
     if (u->numa_nodes)
         buf_printf(item(&inner, "numa"), "%u", u->numa_nodes);
     if (inner.begun) /* without the key, which item() says here */
@@ -419,7 +409,7 @@ static void write_logs(struct buf *out, const struct logs_spec *s)
     struct line l = {out, "logs", false};
 
     if (s->size_bytes)
-        print_size(item(&l, "size"), s->size_bytes);
+        units_print_size(item(&l, "size"), s->size_bytes);
     if (s->age_us)
         print_ms(item(&l, "age"), (uint64_t)s->age_us / 1000);
     if (s->local)

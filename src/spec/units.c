@@ -265,3 +265,13 @@ void units_print_ms(struct buf *out, uint32_t ms)
     else
         buf_printf(out, "%ums", ms);
 }
+
+void units_print_size(struct buf *out, uint64_t bytes)
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+    size_t i = 0;
+
+    for (; i < 4 && bytes && bytes % 1024 == 0; i++)
+        bytes /= 1024;
+    buf_printf(out, "%llu%s", (unsigned long long)bytes, units[i]);
+}

@@ -24,6 +24,8 @@ int units_share_ppm(struct bytes text, uint32_t *ret); /* 30%: 300000; 0% to 100
 
 /* As it is read: 10 %, 99.95 %. */
 void units_print_share(struct buf *out, uint32_t ppm);
+/* In the largest binary unit that is exact. */
+void units_print_size(struct buf *out, uint64_t bytes);
 /* To the millisecond, as it is read again: 10m, 90s, 1500ms. */
 void units_print_ms(struct buf *out, uint32_t ms);
 

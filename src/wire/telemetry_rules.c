@@ -250,6 +250,14 @@ static bool check_headers(const struct telemetry_settings *s, struct buf *why)
 
 /* ---- all settings ---- */
 
+static bool has_signal_path(struct bytes url, const char *signal)
+{
+    size_t len = strlen("/v1/") + strlen(signal);
+    struct bytes path = url.len > len ? bytes_of(url.data + url.len - len, len) : url;
+
+    return skip_prefix(&path, "/v1/") && bytes_equal_str(path, signal);
+}
+
 static bool check_endpoints(const struct telemetry_settings *s, struct buf *why)
 {
     uint32_t sinks = telemetry_rules_sinks(s);
@@ -260,6 +268,12 @@ static bool check_endpoints(const struct telemetry_settings *s, struct buf *why)
         if ((own.len && !is_url(own)) || (s->endpoint.len && !is_url(s->endpoint))) {
             buf_str(why, "an endpoint is an http or https URL without a user or a query, such as "
                          "http://collector.example:4318");
+            return false;
+        }
+        if (has_signal_path(s->endpoint, signals[sink])) {
+            buf_printf(why,
+                       "Kith appends /v1/%s to the endpoint: omit it, or give --endpoint %s=URL",
+                       signals[sink], signals[sink]);
             return false;
         }
         if ((sinks & TELEMETRY_SINK_BIT(sink)) && !own.len && !s->endpoint.len) {

@@ -169,6 +169,14 @@ def refusals_are_shown_and_lose_nothing(cluster):
     cluster.otlp.respond()
 
 
+def a_wrong_port_loses_nothing(cluster):
+    ship(cluster, "--logs", "syslog", "--syslog", cluster.otlp.url.replace("http", "tcp"))
+    serve(cluster, "misled", "echo held")
+    await_failure(cluster, "syslog", "no syslog server")
+    ship(cluster, "--syslog", cluster.rsyslog.tcp)
+    wait("the line", lambda: in_syslog(cluster, "misled"), 30)
+
+
 def a_receiver_that_hangs_blocks_nothing(cluster):
     """A service prints 200 MB meanwhile. Memory and disk stay bounded, and the receivers learn what they have missed."""
     ship(cluster, "--logs", "otlp,syslog")
@@ -232,7 +240,8 @@ def main():
         cluster.rsyslog = stack.enter_context(Rsyslog(cluster.folder, NET + ".9"))
         cluster.start().wait_alive(60)
         return story(*on(cluster, lines_carry_their_origin, odd_output_stays_text, nothing_is_lost_in_an_outage,
-                         refusals_are_shown_and_lose_nothing, a_receiver_that_hangs_blocks_nothing, switching_off_leaves_no_thread),
+                         refusals_are_shown_and_lose_nothing, a_wrong_port_loses_nothing, a_receiver_that_hangs_blocks_nothing,
+                         switching_off_leaves_no_thread),
                      the_journal_has_fields)
 
 

@@ -73,6 +73,9 @@ def services_are_merged_and_filtered(cluster):
     expect("since", sorted(texts(peer, "front", "back", "--since", between)), 3 * ["late 1+1"] + ["late failure"])
     expect("until", texts(peer, "back", "--until", between), ["early failure"])
     expect("grep", texts(peer, "front", "back", "--grep", r"^late \d\+1$"), 3 * ["late 1+1"])
+    expect("no history", peer.kith("logs", "back", "--tail", "0"), "")
+    expect("Unix time", len(texts(peer, "back", "--since", "%d" % (time.time() - 3600))), 2)
+    expect("errors for three instances", peer.kith("logs", "front", "--grep", "(", check=False).stderr.count("\n"), 1)
     expect("the last match", peer.kith("logs", "back", "--grep", "early", "-n", "1"), "early failure\n")
     for words, cause in ((["--grep", "("], "not a regular expression"), (["--since", "yesterday"], "--since"),
                          (["--stream", "out"], "stdout or"), (["--since", "1m", "--until", "2m"], "earlier than"), (["nobody"], "nobody")):
@@ -114,6 +117,7 @@ def the_retention_is_kept_and_the_gap_is_named(cluster):
     instance = peer.ask("instances", "chatty")[0]
     serve(cluster, "chatty", script, logs={"size": "64KiB"})
     wait("the files to shrink", lambda: stored_bytes(cluster, instance["id"]) <= 65536, 30)
+    expect("the newest lines", peer.kith("logs", "chatty", "--all").split()[-400:], ["%099d" % n for n in range(19601, 20001)])
     expect("the process", [(i["id"], i["restarts"]) for i in peer.ask("instances", "chatty")], [(instance["id"], 0)])
     serve(cluster, "chatty", script + "; true", logs={"size": "64KiB"})
     wait("the last line of the second start", lambda: records(peer, "chatty", "-n", "1")[-1]["offset"] == 3999900, 30)
@@ -161,7 +165,7 @@ def following_includes_new_instances(cluster):
 def odd_output_arrives_whole_and_harmless(cluster):
     """A line of 10 MB, all byte values, and terminal escapes."""
     peer, path = cluster.peers[1], pathlib.Path(cluster.folder, "odd.bin")
-    printed = 10_000_000 * b"x" + b"\n" + 64 * bytes(range(256)) + b"\n\x1b]0;title\x07\x1b[2Jcleared\n"
+    printed = 10_000_000 * b"x" + b"\n" + 64 * bytes(range(256)) + b"\n\x1b]0;title\x07\x1b[2Jcleared\r\n"
     path.write_bytes(printed)
     serve(cluster, "odd", "cat %s" % path)
     wait("the same bytes in a pipe",
@@ -169,10 +173,10 @@ def odd_output_arrives_whole_and_harmless(cluster):
     parts = records(peer, "odd", "--all", "--grep", "xxx")
     expect("the parts of the long line", (sum(len(r["text"]) for r in parts), [r.get("partial") for r in parts[-2:]]),
            (10_000_000, [True, None]))
-    expect("in JSON", texts(peer, "odd", "-n", "1"), ["\x1b]0;title\x07\x1b[2Jcleared"])
+    expect("in JSON", texts(peer, "odd", "--grep", "cleared$"), ["\x1b]0;title\x07\x1b[2Jcleared\r"])
     ours, theirs = pty.openpty()
     subprocess.run(command(peer, "logs", "odd", "-n", "1"), stdout=theirs, check=True, timeout=30)
-    expect("on a terminal", os.read(ours, 4096), rb"\x1b]0;title\x07\x1b[2Jcleared" + b"\r\n")
+    expect("on a terminal", os.read(ours, 4096), rb"\x1b]0;title\x07\x1b[2Jcleared\x0d" + b"\r\n")
     os.close(ours)
     os.close(theirs)
     peer.kith("rm", "odd", "--wait")
@@ -185,7 +189,7 @@ def a_host_that_does_not_respond_is_named(cluster):
         done = peer.kith("logs", "app", "--all", check=False, timeout=60)
     finally:
         away.signal(signal.SIGCONT)
-    expect(done.stderr, ("version" in done.stdout, "warning: h3" in done.stderr), (True, True))
+    expect(done.stderr, ("version" in done.stdout, "warning: h3" in done.stderr, done.returncode), (True, True, 1))
 
 
 def a_full_disk_stops_no_service():

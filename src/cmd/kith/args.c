@@ -31,8 +31,9 @@ const struct flag args_flags[FLAG_COUNT] = {
         {"all", 0, FLAG_SWITCH, NULL,
          "include what is normally omitted, such as stopped instances; for stop: every service"},
     [FLAG_FOLLOW] = {"follow", 'f', FLAG_SWITCH, NULL, "keep printing new entries, until Ctrl-C"},
-    [FLAG_TAIL] = {"tail", 0, FLAG_NUMBER, "BYTES",
-                   "start with so many bytes of the end, instead of lines; default: 16384"},
+    [FLAG_TAIL] =
+        {"tail", 0, FLAG_NUMBER, "BYTES",
+         "start with so many bytes of the end, or with 0 none; default: 16384. -n counts lines"},
     [FLAG_DOT] = {"dot", 0, FLAG_SWITCH, NULL, "print DOT, for Graphviz"},
     [FLAG_LIMIT] = {"limit", 'n', FLAG_NUMBER, "N", "at most N entries; a list keeps the newest"},
     [FLAG_WAIT] = {"wait", 0, FLAG_CHOICE, "[healthy|converged]",
@@ -330,12 +331,17 @@ static int take_number(struct args *a, enum flag_id id, const char *value, struc
     return 0;
 }
 
+#define UNIX_TIME_DIGITS 10 /* a shorter number is more likely an age without its unit */
+
 /* A date alone is its midnight. 0: it is no time, or one before 1970. */
 static int64_t read_time_ms(const char *text)
 {
     char midnight[sizeof("2006-01-02 00:00")];
     int64_t wall_ms;
+    uint64_t seconds;
 
+    if (strlen(text) == UNIX_TIME_DIGITS && units_whole(bytes_str(text), &seconds) == 0)
+        return (int64_t)seconds * 1000;
     if (strlen(text) == strlen("2006-01-02")) {
         snprintf(midnight, sizeof(midnight), "%.10s 00:00", text);
         text = midnight;

@@ -3,8 +3,8 @@
 #include "cmd/kith/suggest.h"
 
 #include "client/client_seen.h"
-#include "cmd/kith/compat_0_1.h"
 #include "cmd/kith/connect.h"
+#include "cmd/kith/older_daemon.h"
 #include "cmd/kith/short_names.h"
 #include "spec/units.h"
 #include "store/identity.h"
@@ -172,12 +172,15 @@ static int explain(struct kith *k, const struct ask *a)
 {
     const struct failed *f = a->answer;
     const char *why = arena_str(&k->mem, bytes_str(kith_client_why(k->client)));
+    const struct older_daemon *older =
+        a->result == KITH_CLIENT_TIMEOUT ? older_daemon_find(k, GLANCE_MS) : NULL;
 
-    if (a->result == KITH_CLIENT_TIMEOUT && earlier_is_peer(k, GLANCE_MS))
+    if (older)
         return kith_failed_with(
             "timeout",
-            "the host did not respond. It runs Kith 0.1, which may not support this request: "
-            "upgrade it, or use another host");
+            "the host did not respond. It runs Kith %s, which may not support this request: "
+            "upgrade it, or use another host",
+            older->version);
     if (a->result == KITH_CLIENT_GARBLED && !*why)
         return kith_failed(
             "cannot parse the host's response: check that kith and kithd have the same version");
@@ -216,9 +219,9 @@ const void *ask_long(struct kith *k, enum wire_kind kind, const void *request,
         *ret_status = kith_usage(k, "%s: %s", err.field, err.why);
         return NULL;
     }
-    const char *wrong = earlier_gets_wrong(kind, request, &k->mem);
+    const char *wrong = older_daemon_ignores(k, kind, request, timeout_ms);
 
-    if (wrong && earlier_is_peer(k, timeout_ms)) {
+    if (wrong) {
         *ret_status =
             kith_failed("hosts with an earlier version of Kith %s: upgrade them first", wrong);
         return NULL;

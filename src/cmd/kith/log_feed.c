@@ -9,28 +9,47 @@ void log_feed_deinit(struct log_feed *f)
     arena_deinit(&f->mem);
 }
 
-static const struct logs *ask_quietly(struct kith *k, const struct get_logs *request)
+static const struct logs *ask_host(struct kith *k, struct log_feed *f,
+                                   const struct get_logs *request)
 {
+    int status;
     struct ask a = ask_once(k, WIRE_GET_LOGS, request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    const struct failed *refusal = !a.result && a.kind == WIRE_FAILED ? a.answer : NULL;
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_LOGS ? a.answer : NULL;
+    if (!a.result && a.kind == WIRE_LOGS)
+        return a.answer;
+    f->bad_query = refusal && refusal->code == FAIL_CODE_BAD_REQUEST;
+    if (f->failed || f->quiet)
+        return NULL;
+    if (a.result == KITH_CLIENT_TIMEOUT) {
+        (void)kith_failed_with("timeout",
+                               "the host did not respond in time to a request for output");
+        return NULL;
+    }
+    return ask(k, WIRE_GET_LOGS, request, WIRE_LOGS,
+               &status); /* which waits for a busy host, and explains */
 }
 
 static const struct logs *request_page(struct kith *k, struct log_feed *f, struct get_logs request)
 {
     struct ulid_text id = ulid_text(&f->instance);
-    int status;
+    struct wire_error err;
 
     if (!ulid_is_zero(&f->instance)) /* a name may mean another instance by now */
         request.instance = bytes_str(id.s);
     arena_reset(&k->mem);
-    const struct logs *answer = f->failed || f->quiet
-                                    ? ask_quietly(k, &request)
-                                    : ask(k, WIRE_GET_LOGS, &request, WIRE_LOGS, &status);
+    if (wire_check(&get_logs_struct, &request, &err)) {
+        (void)kith_failed("%s: %s", err.field, err.why);
+        f->failed = f->bad_query = true;
+        return NULL;
+    }
+    const struct logs *answer = ask_host(k, f, &request);
 
     if (answer && !answer->page && (f->query.grep.len || f->query.until_ms || f->query.stream)) {
         if (!f->failed)
-            (void)kith_failed("the host of %s runs a release that cannot filter output: upgrade it",
+            (void)kith_failed(BYTES_FMT
+                              " runs a release that cannot filter the output of %s: upgrade it",
+                              BYTES_ARG(f->host.len ? f->host : bytes_str("its host")),
                               ulid_text(&answer->instance).s);
         answer = NULL;
     }

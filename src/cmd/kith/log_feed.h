@@ -6,6 +6,7 @@
 struct log_feed {
     struct get_logs request; /* the caller sets what to read; `query` and `offset` are ignored */
     struct log_query query;
+    struct bytes host;    /* its name, for messages; may be empty */
     struct ulid instance; /* as its host resolved it; zero before the first response */
     const struct log_record *records;
     uint32_t count, at; /* of the current page; `at` is the caller's */
@@ -14,7 +15,8 @@ struct log_feed {
     bool more;          /* further output can be fetched right now */
     bool failed; /* the last request; the first failure in a row was reported, unless `quiet` */
     bool quiet;
-    bool untimed; /* its host runs an earlier release, which reports no times or streams */
+    bool bad_query; /* why it has failed */
+    bool untimed;   /* its host runs an earlier release, which reports no times or streams */
     struct arena mem;
 };
 

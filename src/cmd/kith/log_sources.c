@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/older_daemon.h"
 #include "wire/frame.h"
 
 #include <string.h>
@@ -51,7 +52,8 @@ static struct log_source *add_source(struct log_sources *s, struct log_info info
     info.service = arena_bytes(&s->mem, info.service);
     info.slot = arena_bytes(&s->mem, info.slot);
     info.node_name = arena_bytes(&s->mem, info.node_name);
-    *one = (struct log_source){.info = info, .feed.instance = info.instance};
+    *one = (struct log_source){.info = info,
+                               .feed = {.host = info.node_name, .instance = info.instance}};
     return one;
 }
 
@@ -74,11 +76,10 @@ static void add_instances(struct log_sources *s, const struct instances *list)
         add_instance(s, &list->instances[i]);
 }
 
-static void warn_of_unsearched(const struct log_list *list, const char *word)
+static void warn_of_unsearched(struct log_sources *s, const struct log_list *list, const char *word)
 {
     for (uint32_t i = 0; i < list->missing_n; i++)
-        kith_tell("warning: " BYTES_FMT " " BYTES_FMT
-                  ": any output of %s that it stores is missing",
+        kith_tell("warning: " BYTES_FMT " " BYTES_FMT ": output of %s may be missing",
                   BYTES_ARG(list->missing[i].key), BYTES_ARG(list->missing[i].value), word);
     if (list->missing_hosts > list->missing_n)
         kith_tell("warning: %u more hosts could not be searched",
@@ -86,13 +87,16 @@ static void warn_of_unsearched(const struct log_list *list, const char *word)
     if (list->omitted)
         kith_tell("warning: the %u oldest instances of %s are omitted: name a slot", list->omitted,
                   word);
+    s->incomplete |= list->missing_hosts || list->omitted;
 }
 
 /* Returns what the hosts store; NULL: they could not be asked. */
 static const struct log_list *add_stored(struct kith *k, struct log_sources *s, const char *word)
 {
     const struct log_list *list =
-        try_request(k, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word)}, WIRE_LOG_LIST);
+        older_daemon_find(k, ask_timeout_ms(k, ASK_TIMEOUT_MS))
+            ? NULL
+            : try_request(k, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word)}, WIRE_LOG_LIST);
 
     for (uint32_t i = list ? list->logs_n : 0; i-- > 0;) {
         const struct log_info *log = &list->logs[i];
@@ -106,7 +110,7 @@ static const struct log_list *add_stored(struct kith *k, struct log_sources *s, 
         one->feed.request = (struct get_logs){.node = log->node, .service = one->info.service};
     }
     if (list)
-        warn_of_unsearched(list, word);
+        warn_of_unsearched(s, list, word);
     return list;
 }
 
@@ -122,8 +126,12 @@ static void find_of_service(struct kith *k, struct log_sources *s, const char *w
     if (s->with_former || (current->instances_n == 0 && !(all && all->instances_n))) {
         const struct log_list *stored = add_stored(k, s, word);
 
-        if (!stored && s->with_former)
-            kith_tell("warning: the former instances of %s could not be listed", word);
+        if (!stored && s->with_former) {
+            kith_tell(
+                "warning: the host cannot list the former instances of %s: it may run an earlier release",
+                word);
+            s->incomplete = true;
+        }
         if (!stored)
             add_instances(s, all);
     } else if (current->instances_n == 0) {

@@ -10,6 +10,7 @@ struct log_source {
     struct bytes waits; /* why it has not started; empty: it has */
     bool former;        /* it has exited, and the cluster no longer lists it as current */
     bool unresolved;    /* its word names nothing that could be found; its host says why */
+    bool combined;      /* it was reported that its streams cannot be told apart */
     bool cut;           /* its first record may begin within a line */
 };
 
@@ -22,6 +23,7 @@ struct log_sources { /* the caller sets the first five */
     struct log_source *items;
     size_t count;
     bool has_services; /* a word names a service, which may get further instances */
+    bool incomplete;   /* some hosts or instances could not be listed */
     struct buf seen;   /* struct ulid: all instances that the cluster listed at the first search */
     struct arena mem;
 };

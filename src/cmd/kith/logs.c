@@ -116,9 +116,15 @@ static void warn_of_gap(struct printer *p, const struct log_source *s, const str
 
 static void print_record(struct printer *p, size_t source, const struct log_record *r)
 {
-    const struct log_source *s = &p->sources.items[source];
+    struct log_source *s = &p->sources.items[source];
     struct buf *out = &p->k->out;
 
+    if (p->query.stream && r->stream == LOG_STREAM_COMBINED && !s->combined) {
+        kith_tell(
+            "warning: an earlier release has stored both streams of %s as one, so --stream shows both",
+            ulid_text(&s->feed.instance).s);
+        s->combined = true;
+    }
     if (p->as_json) {
         print_json(p, s, r);
         return;
@@ -205,7 +211,8 @@ static void start_source(struct printer *p, struct log_source *s, bool from_star
     f->query = p->query;
     f->request.since_ms = p->sources.since_ms;
     f->request.tail_bytes = (uint32_t)a->number[FLAG_TAIL];
-    if (args_has(a, FLAG_LIMIT) && !from_start)
+    if (!from_start && (args_has(a, FLAG_LIMIT) ||
+                        (args_has(a, FLAG_TAIL) && !f->request.tail_bytes && !f->request.since_ms)))
         log_feed_rewind(p->k, f, (uint64_t)a->number[FLAG_LIMIT]);
     else if (from_start || (p->sources.with_former && !args_has(a, FLAG_TAIL)))
         f->query.exact = !f->request.since_ms;
@@ -251,18 +258,29 @@ static void follow_sources(struct printer *p)
     }
 }
 
+/* A script must be able to tell "no match" from "not searched". */
+static bool is_search(const struct printer *p)
+{
+    return p->query.grep.len || p->query.until_ms || p->query.stream || p->as_json ||
+           args_has(&p->k->args, FLAG_ALL);
+}
+
 static int print_logs(struct printer *p)
 {
     struct log_sources *all = &p->sources;
     bool unknown = false;
 
-    for (size_t i = 0; i < all->count; i++)
+    for (size_t i = 0; i < all->count; i++) {
         start_source(p, &all->items[i], /* from_start= */ false);
+        if (all->items[i].feed.bad_query)
+            return KITH_FAILED; /* every host would say the same */
+    }
     merge_pages(p, /* fetches= */ true);
     for (size_t i = 0; i < all->count; i++) {
         const struct log_source *s = &all->items[i];
 
         unknown |= s->unresolved && s->feed.failed;
+        all->incomplete |= s->feed.failed;
         if (s->feed.next == 0 && !s->feed.failed && s->waits.len)
             kith_tell("kith: %s has printed nothing: " BYTES_FMT, ulid_text(&s->info.instance).s,
                       BYTES_ARG(s->waits));
@@ -272,7 +290,11 @@ static int print_logs(struct printer *p)
     if (has_labels(p))
         end_open_line(p);
     flush_output(p);
-    return p->status == KITH_DONE && (unknown || all_failed(all)) ? KITH_FAILED : p->status;
+    if (p->status != KITH_DONE || unknown || all_failed(all))
+        return p->status == KITH_DONE ? KITH_FAILED : p->status;
+    return all->incomplete && is_search(p)
+               ? kith_failed_with("incomplete", "not all output could be searched")
+               : KITH_DONE;
 }
 
 /* ---- the command ---- */
@@ -320,6 +342,9 @@ static int read_flags(struct kith *k, struct printer *p)
         return kith_usage(k, "--until is earlier than --since");
     if (args_has(a, FLAG_TAIL) && (args_has(a, FLAG_LIMIT) || p->sources.since_ms))
         kith_tell("warning: --tail counts bytes, and has no effect with -n or --since");
+    else if (a->number[FLAG_TAIL] > 0 && isatty(STDERR_FILENO))
+        kith_tell("note: --tail counts bytes; -n %lld shows so many lines",
+                  (long long)a->number[FLAG_TAIL]);
     return KITH_DONE;
 }
 

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define OLDER_RELEASE "runs a release that cannot list former instances"
+
 struct surveyed_host {
     struct ulid node;
     uint64_t number; /* of the request to it; 0: none was sent */
@@ -128,7 +130,7 @@ static const char *refusal_reason(const struct forwarded *response, struct arena
     return response->kind == WIRE_FAILED && !failed_decode(&failed, response->payload, mem, &err) &&
                    failed.code == FAIL_CODE_BUSY
                ? "is busy"
-               : "runs a release that cannot list former instances";
+               : OLDER_RELEASE;
 }
 
 bool log_list_forwarded(struct log_lists *l, struct context *c, const struct incoming *in)
@@ -229,7 +231,9 @@ static void choose_hosts(struct log_survey *s, const struct context *c)
          m = members_next(all, m)) {
         if (ulid_equal(&m->id, &c->self) || m->forgotten)
             continue;
-        if (m->state == MEMBER_STATE_ALIVE && s->hosts_n < room)
+        if (m->state == MEMBER_STATE_ALIVE && m->row && m->row->feature < FEATURE_LOG_LISTS)
+            add_missing(s, c, &m->id, OLDER_RELEASE);
+        else if (m->state == MEMBER_STATE_ALIVE && s->hosts_n < room)
             s->hosts[s->hosts_n++].node = m->id;
         else if (m->state == MEMBER_STATE_DEAD || m->state == MEMBER_STATE_LEFT)
             add_missing(s, c, &m->id,

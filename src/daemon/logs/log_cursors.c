@@ -20,8 +20,7 @@ struct cursor {
     struct ulid instance; /* first: it is the key */
     int watch;            /* -1: the directory has to be looked at */
     bool positioned;
-    bool fresh; /* nothing was shipped of this output, which is older than the sink's thread */
-    bool gone;  /* the directory was removed */
+    bool gone; /* the directory was removed */
     uint64_t saved, settling, sent, read, end;
     struct run_source source;
     struct arena source_mem;
@@ -31,7 +30,6 @@ struct log_cursors {
     const char *run, *file;
     int64_t since_ms;
     int inotify_fd, run_watch;
-    bool listed;
     struct cursor *items; /* by instance */
     size_t count;
     size_t turn; /* the index at which the next batch begins */
@@ -150,7 +148,7 @@ static int compare_cursors(const void *a, const void *b)
 static void find_directories(struct log_cursors *c)
 {
     size_t known = c->count, capacity = known;
-    struct cursor found = {.watch = -1, .fresh = !c->listed};
+    struct cursor found = {.watch = -1};
 
     c->run_watch = inotify_add_watch(c->inotify_fd, c->run, WATCHED);
     DIR *dir = opendir(c->run);
@@ -170,7 +168,6 @@ static void find_directories(struct log_cursors *c)
     closedir(dir);
     if (c->count > known)
         qsort(c->items, c->count, sizeof(found), compare_cursors);
-    c->listed = true;
 }
 
 static void position_cursor(const struct log_cursors *c, struct cursor *k,
@@ -179,7 +176,6 @@ static void position_cursor(const struct log_cursors *c, struct cursor *k,
     uint64_t since = outlog_reader_since(r, c->since_ms);
     uint64_t saved = load_position(c, k);
 
-    k->fresh = k->fresh && saved == 0;
     k->saved = k->settling = k->sent = k->read = saved > since ? saved : since;
     k->positioned = true;
 }
@@ -255,7 +251,7 @@ struct filling {
     size_t bytes, max_bytes;
 };
 
-static void add_record(struct filling *f, const struct cursor *k, struct log_record r)
+static void add_record(struct filling *f, struct log_record r)
 {
     struct log_batch *b = f->batch;
 
@@ -263,7 +259,7 @@ static void add_record(struct filling *f, const struct cursor *k, struct log_rec
     buf_append(&f->records, &r, sizeof(r));
     f->bytes += r.text.len;
     b->records++;
-    b->gaps += r.gap && !(k->fresh && r.offset == 0);
+    b->gaps += r.gap != LOG_GAP_NONE;
     b->full = b->records == LOG_BATCH_RECORDS || f->bytes >= f->max_bytes;
 }
 
@@ -276,12 +272,11 @@ static int read_records(const struct log_cursors *c, struct cursor *k, struct fi
     int rc = 0;
 
     if (k->gone) {
-        add_record(f, k,
-                   (struct log_record){.offset = k->sent,
-                                       .time_ms = clock_wall_us() / KITH_MS,
-                                       .stream = LOG_STREAM_KITH,
-                                       .gap = LOG_GAP_EXPIRED,
-                                       .gap_bytes = k->end - k->sent});
+        add_record(f, (struct log_record){.offset = k->sent,
+                                          .time_ms = clock_wall_us() / KITH_MS,
+                                          .stream = LOG_STREAM_KITH,
+                                          .gap = LOG_GAP_EXPIRED,
+                                          .gap_bytes = k->end - k->sent});
         k->read = k->end;
         return 0;
     }
@@ -290,7 +285,7 @@ static int read_records(const struct log_cursors *c, struct cursor *k, struct fi
     r.hold_ms = clock_wall_us() / KITH_MS;
     outlog_reader_seek(&r, k->sent, UINT64_MAX);
     while (!f->batch->full && (rc = outlog_reader_next(&r, &record)) > 0)
-        add_record(f, k, record);
+        add_record(f, record);
     k->read = r.next;
     k->end = r.end;
     outlog_reader_close(&r);

@@ -24,7 +24,7 @@ struct log_batch { /* a zeroed one is empty */
     struct log_group *groups;
     size_t count;
     uint64_t records;
-    uint64_t gaps; /* of the records: output that was lost after shipping had begun */
+    uint64_t gaps; /* of the records */
     bool full;     /* more output waits */
     struct arena mem;
 };

@@ -51,8 +51,7 @@ static void remove_former(struct former *f)
 
 static void trim_former(struct former *f, uint64_t max_bytes, int64_t oldest_ms)
 {
-    if (outlog_trim(f->log.dir, max_bytes, oldest_ms) == 0)
-        return;
+    (void)outlog_trim(f->log.dir, max_bytes, oldest_ms);
     f->log.bytes = f->log.disk_bytes = 0;
     (void)log_inventory_measure(&f->log);
 }

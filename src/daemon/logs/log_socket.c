@@ -121,14 +121,18 @@ static bool connect_remote(struct log_socket *s)
 
 static const char *connection_error(const struct log_socket *s)
 {
-    struct pollfd p = {.fd = s->fd, .events = POLLRDHUP};
+    struct pollfd p = {.fd = s->fd, .events = POLLIN};
 
     /* A local datagram socket reports its peer's exit only to a send. */
     if (poll(&p, 1, 0) <= 0)
         return NULL;
     int error = socket_error(s->fd);
 
-    return error ? strerror(error) : "the receiver closed the connection";
+    if (error)
+        return strerror(error);
+    return recv(s->fd, &(char){0}, 1, 0) > 0
+               ? "the receiver responds, so it is no syslog server: check the port"
+               : "the receiver closed the connection";
 }
 
 bool log_socket_intact(struct log_socket *s)

@@ -144,17 +144,6 @@ static void output_expires_by_age_while_the_program_is_silent(void **state)
     outlog_close(o);
 }
 
-static void a_smaller_retention_applies_at_once(void **state)
-{
-    struct outlog *o = open_log(*state, 0, 0, T0);
-
-    for (int i = 0; i < 20000; i++)
-        print(o, LOG_STREAM_STDOUT, "0123456789\n", T0);
-    outlog_retain(o, &(struct logs_spec){.size_bytes = SMALL}, T0);
-    assert_true(disk_bytes(*state) <= SMALL);
-    outlog_close(o);
-}
-
 static void output_that_cannot_be_written_is_one_gap(void **state)
 {
     struct outlog *o = open_log(*state, 0, 0, T0);
@@ -246,7 +235,8 @@ static void print_random(struct outlog *o, struct rng *rng, int64_t wall_ms, str
                    sizeof(struct printed_byte));
 }
 
-static void assert_as_printed(const char *dir, const struct buf *model, int32_t since_ms)
+static void assert_as_printed(const char *dir, const struct buf *model, int32_t since_ms,
+                              uint64_t least)
 {
     const struct printed_byte *bytes = (const void *)model->data;
     uint64_t total = model->len / sizeof(*bytes), next = 0;
@@ -273,7 +263,7 @@ static void assert_as_printed(const char *dir, const struct buf *model, int32_t 
     }
     assert_int_equal(next, total);
     assert_true(disk_bytes(dir) <= SMALL);
-    assert_true(r.first == 0 || disk_bytes(dir) >= SMALL * 3 / 4);
+    assert_true(r.first == 0 || disk_bytes(dir) >= least);
     outlog_reader_close(&r);
 }
 
@@ -296,13 +286,33 @@ static void any_output_is_read_as_printed_within_the_retention(void **state)
             }
             if (step % 50 == 0)
                 assert_as_printed(dir, &model,
-                                  (int32_t)(wall_ms - T0) - (int32_t)rng_below(&rng, 60));
+                                  (int32_t)(wall_ms - T0) - (int32_t)rng_below(&rng, 60),
+                                  SMALL * 3 / 4);
         }
         outlog_close(o);
         buf_deinit(&model);
         rig_remove(dir);
         free(dir);
     }
+}
+
+static void a_smaller_retention_keeps_the_newest_output(void **state)
+{
+    struct outlog *o = open_log(*state, 0, 0, T0);
+    struct buf model = {0};
+    struct rng rng;
+    int step = 0;
+
+    rng_seed(&rng, 1);
+    while (++step < 1000)
+        print_random(o, &rng, T0 + step, &model);
+    outlog_retain(o, &(struct logs_spec){.size_bytes = SMALL}, T0 + step);
+    for (; step < 1200; step++) {
+        assert_as_printed(*state, &model, step - 20, SMALL * 5 / 8);
+        print_random(o, &rng, T0 + step, &model);
+    }
+    outlog_close(o);
+    buf_deinit(&model);
 }
 
 /* A power loss can leave anything in a file that was not synced. */
@@ -343,7 +353,7 @@ int main(void)
         IN_DIRECTORY(restarts_use_up_no_retention),
         IN_DIRECTORY(an_unfinished_line_is_withheld_for_a_while),
         IN_DIRECTORY(output_expires_by_age_while_the_program_is_silent),
-        IN_DIRECTORY(a_smaller_retention_applies_at_once),
+        IN_DIRECTORY(a_smaller_retention_keeps_the_newest_output),
         IN_DIRECTORY(output_that_cannot_be_written_is_one_gap),
         IN_DIRECTORY(a_line_of_ten_megabytes_comes_in_bounded_parts),
         IN_DIRECTORY(the_files_of_earlier_releases_are_read_and_continued),

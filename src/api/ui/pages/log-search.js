@@ -20,7 +20,7 @@ function byTime(a, b) {
 async function sourcesOf(service, result) {
     const stored = await get(`/services/${encodeURIComponent(service)}/logs`);
     for (const host of stored.missing)
-        result.warnings.push(`${host.node_name} ${host.reason}: any output of ${service} that it stores is missing.`);
+        result.warnings.push(`${host.node_name} ${host.reason}: output of ${service} may be missing.`);
     if (stored.missing_hosts > stored.missing.length)
         result.warnings.push(`${stored.missing_hosts - stored.missing.length} more hosts could not be searched.`);
     if (stored.omitted)

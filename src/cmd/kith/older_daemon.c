@@ -1,0 +1,62 @@
+#include "cmd/kith/older_daemon.h"
+
+#include "cmd/kith/login/login.h"
+#include "control/commands/validate.h"
+#include "pki/keys.h"
+
+static const struct older_daemon releases[] = {{"0.1", 1}, {"0.2", 3}};
+
+static bool has_token(const struct kith *k)
+{
+    struct buf token = {0};
+    bool has = login_read_token(k, &token);
+
+    keys_wipe(token.data, token.len);
+    buf_deinit(&token);
+    return has;
+}
+
+const struct older_daemon *older_daemon_find(struct kith *k, int timeout_ms)
+{
+    /* 0.1 answers nothing that comes with a token, and a later daemon may refuse the request and log that. */
+    if (has_token(k))
+        return NULL;
+    struct ask a = ask_once(k, WIRE_GET_INFO, &(struct get_info){0}, timeout_ms);
+    const struct info *info = a.result == KITH_CLIENT_OK && a.kind == WIRE_INFO ? a.answer : NULL;
+
+    for (size_t i = 0; info && i < sizeof(releases) / sizeof(*releases); i++) {
+        if (bytes_starts(info->version,
+                         bytes_str(arena_printf(&k->mem, "%s.", releases[i].version))))
+            return &releases[i];
+    }
+    return NULL;
+}
+
+static const char *ignored_at(uint32_t feature, enum wire_kind kind, const void *request,
+                              struct arena *mem)
+{
+    const struct apply *apply = kind == WIRE_APPLY ? request : NULL;
+    const struct change *change = kind == WIRE_CHANGE ? request : NULL;
+    struct buf what = {0};
+    bool unknown = false;
+
+    if (change && change->kind == COMMAND_KIND_RM && (change->force || change->purge) &&
+        feature == releases[0].feature)
+        return "do not support --force and --purge";
+    for (uint32_t i = 0; apply && !unknown && i < apply->specs_n; i++)
+        unknown = validate_unknown_at(&apply->specs[i], feature, &what);
+    const char *ret = unknown ? arena_str(mem, buf_bytes(&what)) : NULL;
+
+    buf_deinit(&what);
+    return ret;
+}
+
+const char *older_daemon_ignores(struct kith *k, enum wire_kind kind, const void *request,
+                                 int timeout_ms)
+{
+    const struct older_daemon *older = ignored_at(releases[0].feature, kind, request, &k->mem)
+                                           ? older_daemon_find(k, timeout_ms)
+                                           : NULL;
+
+    return older ? ignored_at(older->feature, kind, request, &k->mem) : NULL;
+}
