@@ -151,7 +151,6 @@ def nothing_is_lost_in_an_outage(cluster):
 
 def refusals_are_shown_and_lose_nothing(cluster):
     """429 is honoured, and a wrong token holds the lines. Only records that the receiver blames are dropped."""
-    ship(cluster, "--logs", "otlp")
     for status in (429, 401):
         cluster.otlp.respond(status=status, retry_after=3)
         serve(cluster, "got-%d" % status, "echo held")
@@ -188,7 +187,7 @@ def a_receiver_that_hangs_blocks_nothing(cluster):
         wait("the end of the flood", lambda: cluster.peers[0].kith("logs", "flood", "-n", "1") == "end\n", 60)
         await_failure(cluster, "syslog", "does not read")
         await_failure(cluster, "otlp_logs", "")
-        expect("kith status", "syslog" in cluster.peers[0].kith("status", check=False).stdout, True)
+        wait("kith status to report it", lambda: "syslog fails" in cluster.peers[0].kith("status", check=False).stdout, 30)
         grown = max(procfs.memory_mib(peer.pid, "Rss") - was for peer, was in zip(cluster.peers, before))
         expect("%.1f MiB more memory" % grown, grown < 40, True)
     finally:
