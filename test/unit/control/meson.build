@@ -1,6 +1,7 @@
 unit_modules = [
     'failover',
     'access/authorize',
+    'access/required_permissions',
     'alerts/alerts',
     'alerts/evaluator',
     'alerts/wording',

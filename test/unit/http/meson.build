@@ -13,6 +13,7 @@ unit_modules = [
     'messages',
     'replies',
     'route',
+    'route_permissions',
     'session',
     'target',
     'tls',
