@@ -41,10 +41,12 @@ MAX_KEY = 64  # the decoder keeps one bit per known field
 MAX_KIND = 65535
 LANES = "wire_lane"  # the enum that gives the lanes their numbers
 
+# The keys of a message that scripts/requestgen.py reads.
+REQUEST_KEYS = {"sender", "permission", "handler", "served_by", "forwardable", "ignore_forgotten", "route"}
 ITEM_KEYS = {
     "enum": {"name", "doc", "values"},
     "struct": {"name", "doc", "layout", "fields"},
-    "message": {"name", "doc", "kind", "lane", "fields", "since"},
+    "message": {"name", "doc", "kind", "lane", "fields", "since", *REQUEST_KEYS},
 }
 VALUE_KEYS = {"id", "name", "doc", "since"}
 FIELD_KEYS = {

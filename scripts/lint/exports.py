@@ -20,6 +20,8 @@ FROM_OUTSIDE = {"sodium_malloc", "sodium_allocarray", "sodium_free"}
 def check(root):
     texts = {path: COMMENT.sub(lambda m: re.sub(r"[^\n]", " ", m.group()), layers.read(root, path))
              for path in layers.files(root, ["src", "include", "test", "scripts"], (".c", ".h", ".py"))}
+    for path in layers.files(root, ["proto"], (".toml",)):  # generated tables call these functions
+        texts[path] = " ".join(re.findall(r'^(?:handler|permission) = "(\w+)', layers.read(root, path), re.M))
     users = {}
     for path, text in texts.items():
         for word in set(re.findall(r"\w+", text)):

@@ -391,44 +391,50 @@ def export_that_nobody_uses(root):
     only(exports.check(root), "src/base/a.h:3", "a_two")
 
 
+ROUTE = '''[[route]]
+http = "GET /api/v1/a"
+handler = "a"
+permission = "none"
+commands = [%s]
+operation = "a"
+tag = "a"
+summary = "A."
+response = "string"
+'''
+
+
 @case
 def verb_without_a_way_over_http(root):
     plant(root, verbs.VERBS, '    {"members", "",\n    {"token new", "",\n    {"dance", "",\n')
-    plant(root, verbs.WAYS, '    {"members", METHOD_GET, NULL},\n    NOT_HERE("token new", "a secret"),\n')
+    plant(root, verbs.WAYS, ROUTE % '"members"' + '[commands_without_route]\n"token new" = "a secret"\n')
     only(verbs.check(root), "kith dance")
 
 
 @case
 def way_over_http_without_a_verb(root):
     plant(root, verbs.VERBS, '    {"members", "",\n')
-    plant(root, verbs.WAYS, '    {"members", METHOD_GET, NULL},\n    {"dance", METHOD_GET, NULL},\n')
+    plant(root, verbs.WAYS, ROUTE % '"members", "dance"')
     only(verbs.check(root), "kith dance")
 
 
 @case
-def route_without_documentation(root):
-    plant(root, openapi.ROUTES, '{METHOD_GET | METHOD_PUT, ROUTE_READS, "/api/v1/a/:", h},\n{METHOD_GET, ROUTE_READS, "/v1/b", h}')
-    plant(root, openapi.DOCUMENT, "paths: {'/a/{x}': {parameters: [{name: x, in: path}], get: {}}}")
-    only(openapi.check(root), "PUT /api/v1/a/:")
-
-
-@case
-def documentation_without_a_route(root):
-    plant(root, openapi.ROUTES, '{METHOD_POST, ROUTE_CHANGES, "/api/v1/t/*", h}')
-    plant(root, openapi.DOCUMENT, "paths: {'/t/{topic}': {parameters: [{name: topic, in: path}], post: {}}, /b: {get: {}}}")
-    only(openapi.check(root), "no GET /api/v1/b")
+def openapi_document_that_is_not_current(root):
+    plant(root, openapi.COMPONENTS, "openapi: 3.1.0\ncomponents:\n  responses: {Error: {description: Failed.}}\n")
+    plant(root, verbs.WAYS, ROUTE % '"a"')
+    plant(root, openapi.DOCUMENT, openapi.generated(root))
+    assert not openapi.check(root)
+    plant(root, verbs.WAYS, ROUTE.replace("GET", "PUT") % '"a"')
+    only(openapi.check(root), "not current")
 
 
 @case
 def malformed_openapi_document(root):
-    plant(root, openapi.ROUTES, '{METHOD_GET | METHOD_PUT, ROUTE_READS, "/api/v1/a", h}')
     for operations, problem in (("get: {summary: a, summary: b}, put: {}", "summary is already in line 1"),
                                 ("get: {$ref: '#/components/schemas/Gone'}, put: {}", "Gone has no target"),
                                 ("get: {summary: a name, or an ID}, put: {}", "or an ID is not a string, or has no value"),
                                 ("get: {responses: {200: {}}}, put: {}", "200 is not a string"),
                                 ("get: {operationId: a}, put: {operationId: a}", "2 operations have the operationId a")):
-        plant(root, openapi.DOCUMENT, "paths: {/a: {%s}}" % operations)
-        only(openapi.check(root), problem)
+        only(openapi.invalid("paths: {/a: {%s}}" % operations), problem)
 
 
 @case

@@ -6,9 +6,10 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers
+from declarations import Declarations
 
 VERBS = "src/cmd/kith/verbs.c"
-WAYS = "src/api/v1/verbs.c"
+WAYS = "proto/http/routes.toml"
 
 
 def tables(root):
@@ -18,7 +19,8 @@ def tables(root):
 
 def check(root):
     verbs = set(re.findall(r'^    \{"([a-z -]+)", "', tables(root), re.M))
-    ways = set(re.findall(r'(?:\{|NOT_HERE\()"([a-z -]+)"', layers.read(root, WAYS)))
+    declared = Declarations(os.path.join(root, "proto"))
+    ways = {*declared.commands_without_route, *(command for route in declared.routes for command in route.commands)}
     problems = []
     if not verbs or not ways:
         problems.append(f"{VERBS}, {WAYS}: no verbs were found, this test cannot read them any more")
@@ -28,4 +30,4 @@ def check(root):
 
 
 if __name__ == "__main__":
-    layers.finish(check(layers.ROOT), "Whatever `kith` can do, HTTP can do: see src/api/v1/verbs.h.")
+    layers.finish(check(layers.ROOT), "Whatever `kith` can do, HTTP can do: add the command to the `commands` of a route in proto/.")

@@ -99,8 +99,8 @@ enum authority_verb {
 /* Whether this kind of connection sends such frames. What is not listed is refused. */
 bool authority_sends(enum principal_kind kind, enum authority_verb verb);
 
-/* What a frame of this kind wants to do. `change` with stop_all in it is AUTHORITY_HALT, which only
- * its payload tells. AUTHORITY_NOTHING for a kind that is not ours. */
+/* The `sender` of a message in proto/, or AUTHORITY_NOTHING for an unknown kind. A `change` with stop_all is
+ * AUTHORITY_HALT, which only its payload shows. */
 enum authority_verb authority_verb_of(uint32_t kind);
 
 #endif

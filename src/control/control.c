@@ -225,8 +225,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
 
 bool control_receive(struct control *c, struct turn *t, const struct incoming *in)
 {
-    return request_receive(c, t, in) || access_receive(&c->context, t, in) ||
-           audit_requests_receive(&c->reads, &c->context, t, in);
+    return request_receive(c, t, in) || access_receive(&c->context, t, in);
 }
 
 void control_confirm(struct control *c, struct turn *t, const struct incoming *in,

@@ -2,7 +2,6 @@
 
 #include "auth/access_text.h"
 #include "http/http_stream.h"
-#include "http/route_needs.h"
 #include "http/session.h"
 #include "os/clock.h"
 #include "os/listen.h"

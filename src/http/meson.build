@@ -20,7 +20,6 @@ kith_http_sources = files(
     'replies.c',
     'http_auth.c',
     'route.c',
-    'route_needs.c',
     'server.c',
     'server_head.c',
     'server_listen.c',

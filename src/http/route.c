@@ -93,3 +93,18 @@ int route_find(struct route_match *ret, const struct route_table *const *tables,
     }
     return ret->methods ? ROUTE_METHOD : ROUTE_UNKNOWN;
 }
+
+bool route_needs(struct access_rule *ret, const struct route_match *match, struct bytes host)
+{
+    const struct route_permission *p = &match->route->permission;
+
+    if (p->scope == ROUTE_SCOPE_NAMED)
+        *ret = (struct access_rule){p->right, authority_one(p->object, match->args[0])};
+    else if (p->scope == ROUTE_SCOPE_HOST)
+        *ret = (struct access_rule){p->right, authority_one(p->object, host)};
+    else if (p->scope == ROUTE_SCOPE_ALL)
+        *ret = (struct access_rule){p->right, authority_all(p->object)};
+    else
+        *ret = (struct access_rule){ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ANY)};
+    return p->scope != ROUTE_SCOPE_NONE;
+}

@@ -6,6 +6,7 @@
  * A pattern is a path in which ":" matches any non-empty segment: "/v1/health/service/:". The matched segments are
  * passed to the handler in order. A final "*" matches the rest of the path, including slashes, and may be empty.
  */
+#include "auth/authority.h"
 #include "base/buf.h"
 #include "http/target.h"
 
@@ -24,11 +25,32 @@ typedef void route_handler(struct exchange *x);
  * says nothing of the cluster, and is for everybody, also while the peer starts: pages, and the way to sign in. */
 enum route_effect { ROUTE_READS, ROUTE_SECRETS, ROUTE_CHANGES, ROUTE_OPEN };
 
+/* What a client with roles needs before the handler is called. A zeroed one admits only administrators. */
+struct route_permission {
+    enum {
+        ROUTE_SCOPE_ADMIN,
+        ROUTE_SCOPE_NONE, /* the handler passes the client's identity to the peer, or filters what it lists */
+        ROUTE_SCOPE_ALL,   /* `right` on all objects of the kind */
+        ROUTE_SCOPE_HOST,  /* on the object that has this host's name */
+        ROUTE_SCOPE_NAMED, /* on the object that the first argument of the path names */
+    } scope;
+    enum access_right right;
+    enum object_kind object;
+};
+
+/* The last initializer of a route in a table that is not generated. */
+#define ROUTE_ADMIN     .permission = {.scope = ROUTE_SCOPE_ADMIN}
+#define ROUTE_UNCHECKED .permission = {.scope = ROUTE_SCOPE_NONE}
+#define ROUTE_ON_HOST(right, object)                                                               \
+    .permission = {ROUTE_SCOPE_HOST, ACCESS_RIGHT_##right, OBJECT_KIND_##object}
+
 struct route {
     unsigned methods; /* a set */
     enum route_effect effect;
     const char *path;
     route_handler *handle;
+    struct route_permission permission;
+    const void *data; /* for a handler that serves several routes */
 };
 
 #define ROUTE_ARGS_MAX 4
@@ -56,5 +78,8 @@ void route_allow(struct buf *out, unsigned methods);
  * with this method. */
 int route_find(struct route_match *ret, const struct route_table *const *tables, unsigned method,
                const struct target *t);
+
+/* The permission that the matched route needs. False: none. `host` is this host's name. */
+bool route_needs(struct access_rule *ret, const struct route_match *match, struct bytes host);
 
 #endif

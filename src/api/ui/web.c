@@ -166,11 +166,11 @@ static void sign_out(struct exchange *x)
 }
 
 static const struct route routes[] = {
-    {METHOD_GET, ROUTE_OPEN, "/", show_way},
-    {METHOD_GET, ROUTE_OPEN, "/ui/session", show_session},
-    {METHOD_POST, ROUTE_OPEN, "/ui/session", sign_in},
-    {METHOD_DELETE, ROUTE_OPEN, "/ui/session", sign_out},
-    {METHOD_GET, ROUTE_OPEN, "/ui/*", show_file},
+    {METHOD_GET, ROUTE_OPEN, "/", show_way, ROUTE_ADMIN},
+    {METHOD_GET, ROUTE_OPEN, "/ui/session", show_session, ROUTE_ADMIN},
+    {METHOD_POST, ROUTE_OPEN, "/ui/session", sign_in, ROUTE_ADMIN},
+    {METHOD_DELETE, ROUTE_OPEN, "/ui/session", sign_out, ROUTE_ADMIN},
+    {METHOD_GET, ROUTE_OPEN, "/ui/*", show_file, ROUTE_ADMIN},
 };
 
 const struct route_table web_routes = {routes, sizeof(routes) / sizeof(routes[0])};

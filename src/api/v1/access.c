@@ -9,11 +9,6 @@
 
 /* ---- who may what ---- */
 
-void native_whoami(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_IDENTITY, &(struct get_identity){0}, native_one);
-}
-
 void native_can(struct exchange *x)
 {
     struct ask_may request = {.who = target_get(&x->target, "who")};
@@ -43,11 +38,6 @@ void native_roles(struct exchange *x)
     native_ask(x, WIRE_GET_ROLES, &(struct get_roles){0}, list_by_name);
 }
 
-void native_role(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_ROLES, &(struct get_roles){.name = x->match.args[0]}, native_one);
-}
-
 static int read_roles(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
 {
     return role_file_read(ret, text, mem, errors);
@@ -59,14 +49,6 @@ void native_put_roles(struct exchange *x)
 
     if (native_file(x, read_roles, &request, sizeof(request)))
         native_ask(x, WIRE_PUT_ROLES, &request, native_one);
-}
-
-void native_drop_role(struct exchange *x)
-{
-    native_ask(
-        x, WIRE_DROP_ROLE,
-        &(struct drop_role){.name = x->match.args[0], .force = target_flag(&x->target, "force")},
-        native_one);
 }
 
 /* ---- tokens ---- */

@@ -4,12 +4,6 @@
 #include "spec/alert_file.h"
 #include "spec/units.h"
 
-void native_alerts(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_ALERTS, &(struct get_alerts){.all = target_flag(&x->target, "all")},
-               native_list);
-}
-
 /* In the exchange's memory; empty: the body does not say it. */
 static struct bytes text_of(struct exchange *x, const json_t *body, const char *key)
 {
@@ -29,11 +23,6 @@ void native_ack_alert(struct exchange *x)
     request.by = text_of(x, body, "by");
     native_ask(x, WIRE_MARK_ALERT, &request, native_one);
     json_decref(body);
-}
-
-void native_silences(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_SILENCES, &(struct get_silences){0}, native_list);
 }
 
 /* {"what": ..., "for": "2h", "why": ..., "by": ...} */
@@ -61,16 +50,6 @@ void native_silence(struct exchange *x)
         native_ask(x, WIRE_MARK_ALERT, &request, native_one);
     }
     json_decref(body);
-}
-
-void native_end_silence(struct exchange *x)
-{
-    native_ask(x, WIRE_MARK_ALERT, &(struct mark_alert){.end = x->match.args[0]}, native_one);
-}
-
-void native_alert_rules(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){0}, native_list);
 }
 
 static void as_file(struct exchange *x, enum wire_kind kind, struct bytes payload)

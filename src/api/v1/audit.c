@@ -54,11 +54,6 @@ void native_audit_heads(struct exchange *x)
         native_ask(x, WIRE_GET_AUDIT_HEADS, &request, show_heads);
 }
 
-void native_audit_settings(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_AUDIT_SETTINGS, &(struct get_audit_settings){0}, native_one);
-}
-
 static void put_settings(struct exchange *x, bool on)
 {
     struct put_audit_settings request = {0};

@@ -10,15 +10,6 @@
 
 /* ---- commands ---- */
 
-/* A change that anybody could have put together; the peer refuses what is none. */
-void native_submit(struct exchange *x)
-{
-    struct change request = {0};
-
-    if (native_read(x, &change_struct, &request))
-        native_ask(x, WIRE_CHANGE, &request, native_accepted);
-}
-
 /* Of the service that the path names, or of all. */
 static void change(struct exchange *x, enum command_kind kind)
 {
@@ -185,11 +176,6 @@ void native_check_instance(struct exchange *x)
     check(x, one_check);
 }
 
-void native_run_job(struct exchange *x)
-{
-    native_ask(x, WIRE_RUN_JOB, &(struct run_job){.service = x->match.args[0]}, native_accepted);
-}
-
 /* ---- service files ---- */
 
 /* Programs beside the file are beside nothing here. */
@@ -335,26 +321,6 @@ void native_register(struct exchange *x)
         native_ask(x, WIRE_REGISTER_ENDPOINT, &request, native_one);
 }
 
-void native_deregister(struct exchange *x)
-{
-    struct deregister_endpoint request = {0};
-
-    if (!native_read(x, &deregister_endpoint_struct, &request))
-        return;
-    request.name = x->match.args[0];
-    native_ask(x, WIRE_DEREGISTER_ENDPOINT, &request, native_one);
-}
-
-void native_report(struct exchange *x)
-{
-    struct report_endpoint request = {0};
-
-    if (!native_read(x, &report_endpoint_struct, &request))
-        return;
-    request.name = x->match.args[0];
-    native_ask(x, WIRE_REPORT_ENDPOINT, &request, native_one);
-}
-
 /* ---- sessions ---- */
 
 void native_end_session(struct exchange *x)
@@ -368,88 +334,9 @@ void native_end_session(struct exchange *x)
         native_ask(x, WIRE_END_SESSION, &request, native_one);
 }
 
-void native_end_bridge(struct exchange *x)
-{
-    native_ask(x, WIRE_END_BRIDGE, &(struct end_bridge){.name = x->match.args[0]}, native_one);
-}
-
-void native_export_bridge(struct exchange *x)
-{
-    struct export_bridge request = {0};
-
-    if (!native_read(x, &export_bridge_struct, &request))
-        return;
-    request.name = x->match.args[0];
-    native_ask(x, WIRE_EXPORT_BRIDGE, &request, native_one);
-}
-
-void native_put_realm(struct exchange *x)
-{
-    struct put_realm request = {0};
-
-    if (!native_read(x, &put_realm_struct, &request))
-        return;
-    request.name = x->match.args[0];
-    native_ask(x, WIRE_PUT_REALM, &request, native_one);
-}
-
-void native_drop_realm(struct exchange *x)
-{
-    native_ask(x, WIRE_DROP_REALM, &(struct drop_realm){.name = x->match.args[0]}, native_one);
-}
-
-void native_take_realm(struct exchange *x)
-{
-    struct take_realm request = {0};
-
-    if (!native_read(x, &take_realm_struct, &request))
-        return;
-    request.name = x->match.args[0];
-    native_ask(x, WIRE_TAKE_REALM, &request, native_one);
-}
-
 /* ---- members ---- */
 
-void native_join(struct exchange *x)
-{
-    struct join request = {0};
-
-    if (native_read(x, &join_struct, &request))
-        native_ask(x, WIRE_JOIN, &request, native_one);
-}
-
-void native_leave(struct exchange *x)
-{
-    native_ask(x, WIRE_LEAVE, &(struct leave){0}, native_one);
-}
-
-void native_reset_voters(struct exchange *x)
-{
-    struct reset_voters request = {0};
-
-    if (native_read(x, &reset_voters_struct, &request))
-        native_ask(x, WIRE_RESET_VOTERS, &request, native_one);
-}
-
-void native_forget(struct exchange *x)
-{
-    struct forget request = {0};
-
-    if (!native_read(x, &forget_struct, &request))
-        return;
-    request.node = x->match.args[0];
-    native_ask(x, WIRE_FORGET, &request, native_accepted);
-}
-
 /* ---- others ---- */
-
-void native_backup(struct exchange *x)
-{
-    struct backup request = {0};
-
-    if (native_read(x, &backup_struct, &request))
-        native_ask(x, WIRE_BACKUP, &request, native_one);
-}
 
 /* The body is the message, whatever it is. */
 void native_publish(struct exchange *x)

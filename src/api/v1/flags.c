@@ -9,16 +9,6 @@
 
 #define TOOK_MAX_MS 1e9
 
-void native_flags(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_FLAGS, &(struct get_flags){0}, native_list);
-}
-
-void native_flag(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_FLAGS, &(struct get_flags){.name = x->match.args[0]}, native_one);
-}
-
 void native_put_flags(struct exchange *x)
 {
     struct put_flags request = {0};
@@ -27,11 +17,6 @@ void native_put_flags(struct exchange *x)
         return;
     request.anew = target_flag(&x->target, "anew");
     native_ask(x, WIRE_PUT_FLAGS, &request, native_one);
-}
-
-void native_drop_flag(struct exchange *x)
-{
-    native_ask(x, WIRE_DROP_FLAG, &(struct drop_flag){.name = x->match.args[0]}, native_one);
 }
 
 /* NULL, or what is wrong with it. Texts stay in the JSON. */

@@ -3,12 +3,6 @@
 #include "api/v1/native_ask.h"
 #include "spec/heal_file.h"
 
-void native_heals(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_HEALS, &(struct get_heals){.all = target_flag(&x->target, "all")},
-               native_list);
-}
-
 static void switch_it(struct exchange *x, bool on)
 {
     native_ask(x, WIRE_PUT_HEAL_FLOWS,
@@ -23,11 +17,6 @@ void native_heal_on(struct exchange *x)
 void native_heal_off(struct exchange *x)
 {
     switch_it(x, false);
-}
-
-void native_heal_flows(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_HEAL_FLOWS, &(struct get_heal_flows){0}, native_list);
 }
 
 static int read_flows(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)

@@ -81,11 +81,3 @@ void native_history(struct exchange *x)
              read_step(x, &q.step_ms) && read_series(x, &q))
         native_ask(x, WIRE_GET_HISTORY, &q, show);
 }
-
-void native_give_metrics(struct exchange *x)
-{
-    struct give_figures request = {0};
-
-    if (native_read(x, &give_figures_struct, &request))
-        native_ask(x, WIRE_GIVE_FIGURES, &request, native_one);
-}

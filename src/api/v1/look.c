@@ -45,18 +45,6 @@ void native_member(struct exchange *x)
     native_ask(x, WIRE_GET_MEMBERS, &(struct get_members){.all = true}, one_member);
 }
 
-void native_rtt(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_RTT,
-               &(struct get_rtt){.from = x->match.args[0], .to = target_get(&x->target, "to")},
-               native_list);
-}
-
-void native_info(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_INFO, &(struct get_info){0}, native_one);
-}
-
 static void only_counters(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     json_t *items = native_items(x, kind, payload);
@@ -72,20 +60,7 @@ void native_metrics(struct exchange *x)
     native_ask(x, WIRE_GET_INFO, &(struct get_info){0}, only_counters);
 }
 
-void native_sessions(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_SESSIONS, &(struct get_sessions){0}, native_list);
-}
-
 /* ---- services ---- */
-
-void native_instances(struct exchange *x)
-{
-    struct get_instances request = {.service = target_get(&x->target, "service"),
-                                    .all = target_flag(&x->target, "all")};
-
-    native_ask(x, WIRE_GET_INSTANCES, &request, native_list);
-}
 
 static void one_instance(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
@@ -121,47 +96,6 @@ void native_graph(struct exchange *x)
                target_flag(&x->target, "dot") ? as_dot : native_one);
 }
 
-void native_graph_versions(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_GRAPH_VERSIONS, &(struct get_graph_versions){0}, native_list);
-}
-
-void native_graph_diff(struct exchange *x)
-{
-    struct get_graph_diff request = {.from = target_get(&x->target, "from"),
-                                     .to = target_get(&x->target, "to")};
-
-    native_ask(x, WIRE_GET_GRAPH_DIFF, &request, native_one);
-}
-
-void native_impact(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_IMPACT, &(struct get_impact){.name = x->match.args[0]}, native_list);
-}
-
-void native_health(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_HEALTH, &(struct get_health){.of = target_get(&x->target, "of")},
-               native_one);
-}
-
-void native_rollout(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_ROLLOUT, &(struct get_rollout){.service = x->match.args[0]}, native_one);
-}
-
-void native_why(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_WHY, &(struct get_why){.what = x->match.args[0]}, native_one);
-}
-
-void native_why_not(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_WHY_NOT,
-               &(struct get_why_not){.service = x->match.args[0], .node = x->match.args[1]},
-               native_one);
-}
-
 void native_what_if(struct exchange *x)
 {
     struct bytes hosts[GET_WHAT_IF_LOSE_MAX_ITEMS];
@@ -176,7 +110,6 @@ void native_what_if(struct exchange *x)
 
 /* ---- what happened ---- */
 
-/* Of a parameter that is a number. False: it is none, and the answer says so. */
 void native_commands(struct exchange *x)
 {
     native_ask(x, WIRE_GET_COMMANDS, &(struct get_commands){.limit = COMMANDS_MAX}, native_list);
@@ -223,54 +156,4 @@ void native_events(struct exchange *x)
         native_number(x, "limit", UINT32_MAX, &limit))
         native_ask(x, WIRE_GET_EVENTS,
                    &(struct get_events){.after = after, .limit = (uint32_t)limit}, list_events);
-}
-
-void native_conflicts(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_CONFLICTS, &(struct get_conflicts){0}, native_list);
-}
-
-void native_data(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_DATA, &(struct get_data){.service = x->match.args[0]}, native_list);
-}
-
-void native_ports(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_PORTS, &(struct get_ports){0}, native_list);
-}
-
-void native_jobs(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_JOBS, &(struct get_jobs){0}, native_list);
-}
-
-void native_job(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_JOBS, &(struct get_jobs){.service = x->match.args[0]}, native_list);
-}
-
-void native_residency(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_RESIDENCY, &(struct get_residency){0}, native_list);
-}
-
-void native_bridges(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_BRIDGES, &(struct get_bridges){0}, native_list);
-}
-
-void native_bridge(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_BRIDGES, &(struct get_bridges){.name = x->match.args[0]}, native_list);
-}
-
-void native_realms(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_REALMS, &(struct get_realms){0}, native_list);
-}
-
-void native_realm(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_REALMS, &(struct get_realms){.name = x->match.args[0]}, native_list);
 }

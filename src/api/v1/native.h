@@ -1,7 +1,7 @@
 #ifndef KITH_NATIVE_NATIVE_H
 #define KITH_NATIVE_NATIVE_H
 /*
- * Kith's own API, /api/v1: everything that `kith` can do (verbs.h maps commands to routes), in the format of `kith -o
+ * Kith's own API, /api/v1: everything that `kith` can do (proto/ declares the routes), in the format of `kith -o
  * json`. Members and endpoints are read from the directory and support blocking queries: a response has X-Kith-Index,
  * and a request with that value as `index` returns when it changes, or after `wait` (5m). Everything else goes to the
  * peer (native_ask.h).
@@ -27,50 +27,31 @@ void native_changes(struct exchange *x);
 void native_messages(struct exchange *x);
 
 /* Questions to the peer. */
-void native_member(struct exchange *x); /* by id or name */
-void native_rtt(struct exchange *x);    /* from it `to` another, or to all */
-void native_info(struct exchange *x);
+void native_member(struct exchange *x);   /* by id or name */
 void native_metrics(struct exchange *x);  /* the counters of info */
 void native_services(struct exchange *x); /* with what is only registered, as lookups know it */
 void native_service(struct exchange *x);
 void native_service_file(struct exchange *x); /* as it could be applied again */
-void native_instances(struct exchange *x);    /* `service`, `all` */
 void native_instance(struct exchange *x);
 void native_logs(struct exchange *x); /* `offset`, `tail`, `raw` */
 void native_stored_logs(struct exchange *x);
 void native_log_lines(struct exchange *x);
-void native_sessions(struct exchange *x);
-void native_graph(struct exchange *x); /* `dot` */
-void native_graph_versions(struct exchange *x);
-void native_graph_diff(struct exchange *x); /* `from`, `to` */
-void native_impact(struct exchange *x);
-void native_health(struct exchange *x); /* `of` */
-void native_why(struct exchange *x);
-void native_why_not(struct exchange *x);
+void native_graph(struct exchange *x);   /* `dot` */
 void native_what_if(struct exchange *x); /* `lose` */
 void native_what_if_applied(struct exchange *x);
-void native_rollout(struct exchange *x);
 void native_commands(struct exchange *x);
 void native_command(struct exchange *x); /* with `wait`: when it is over */
 void native_events(struct exchange *x);
-void native_history(struct exchange *x);      /* `after`, `limit` */
-void native_give_metrics(struct exchange *x); /* an application reports its own */
-void native_alerts(struct exchange *x);       /* `all` */
+void native_history(struct exchange *x); /* `after`, `limit` */
 void native_ack_alert(struct exchange *x);
-void native_silences(struct exchange *x);
 void native_silence(struct exchange *x);
-void native_end_silence(struct exchange *x);
-void native_alert_rules(struct exchange *x);
 void native_alert_file(struct exchange *x);      /* what was put, as a file */
 void native_put_alert_rules(struct exchange *x); /* a file, as `kith alerts rules` takes it */
 void native_check_alert_rules(struct exchange *x);
 /* Who may do what: access.c. */
-void native_whoami(struct exchange *x);
 void native_can(struct exchange *x);
 void native_roles(struct exchange *x);
-void native_role(struct exchange *x);
 void native_put_roles(struct exchange *x);
-void native_drop_role(struct exchange *x);
 void native_tokens(struct exchange *x);
 void native_create_token(struct exchange *x);
 void native_revoke_token(struct exchange *x);
@@ -80,22 +61,12 @@ void native_ways_in(struct exchange *x);
 void native_login_endpoint(struct exchange *x);
 void native_login(struct exchange *x);
 
-/* Backups of data: backups.c. */
-void native_backups(struct exchange *x);   /* `service` */
-void native_snapshots(struct exchange *x); /* `from` */
-void native_start_backup(struct exchange *x);
-void native_restore_backup(struct exchange *x);
-void native_restore_secrets(struct exchange *x);
-
 /* Named volumes: volumes.c. */
-void native_volumes(struct exchange *x); /* `stack` */
-void native_volume(struct exchange *x);
 void native_create_volume(struct exchange *x);
 void native_move_volume(struct exchange *x);
 void native_replace_volume(struct exchange *x);
 void native_promote_volume(struct exchange *x);
 void native_remove_volume(struct exchange *x);
-void native_volume_snapshots(struct exchange *x);
 void native_create_snapshot(struct exchange *x);
 void native_restore_snapshot(struct exchange *x);
 void native_remove_snapshot(struct exchange *x);
@@ -115,64 +86,22 @@ struct service_file;
 /* Why these services cannot be taken over HTTP; NULL: they can. */
 const char *native_beside(const struct service_file *file);
 
-void native_heals(struct exchange *x); /* `all` */
 void native_heal_on(struct exchange *x);
 void native_heal_off(struct exchange *x);
-void native_heal_flows(struct exchange *x);
 void native_put_heal_flows(struct exchange *x); /* a file, as `kith heal flows` takes it */
 void native_check_heal_flows(struct exchange *x);
-void native_conflicts(struct exchange *x);
-void native_data(struct exchange *x);
-void native_secrets(struct exchange *x);
-void native_stacks(struct exchange *x);
-void native_stack(struct exchange *x);
 void native_deploy(struct exchange *x); /* the body has a Compose file: compose_request.h */
 void native_compose_config(struct exchange *x);
-void native_rotation(struct exchange *x);
 
-/* audit.c */
 void native_audit(struct exchange *x);
 void native_audit_heads(struct exchange *x);
-void native_images(struct exchange *x);
-void native_images_prune(struct exchange *x);
-void native_ingress(struct exchange *x);
-void native_ingress_set(struct exchange *x);
-void native_certs(struct exchange *x);
-void native_certs_retry(struct exchange *x);
-void native_https(struct exchange *x);
-void native_https_enable(struct exchange *x);
-void native_https_disable(struct exchange *x);
-void native_https_dns(struct exchange *x);
-void native_telemetry(struct exchange *x);
-void native_telemetry_set(struct exchange *x);
-void native_telemetry_off(struct exchange *x);
-void native_audit_settings(struct exchange *x);
 void native_audit_on(struct exchange *x);
 void native_audit_off(struct exchange *x);
-void native_drop_secret(struct exchange *x);
-void native_remove_stack(struct exchange *x); /* `volumes` */
-void native_residency(struct exchange *x);
-void native_bridges(struct exchange *x);
-void native_bridge(struct exchange *x);
-void native_end_bridge(struct exchange *x);
-void native_export_bridge(struct exchange *x);
-void native_realms(struct exchange *x);
-void native_realm(struct exchange *x);
-void native_put_realm(struct exchange *x);
-void native_drop_realm(struct exchange *x);
-void native_take_realm(struct exchange *x);
-void native_flags(struct exchange *x);
-void native_flag(struct exchange *x);
-void native_put_flags(struct exchange *x); /* a file, as `kith flag apply` takes it; `anew` */
-void native_drop_flag(struct exchange *x);
+void native_put_flags(struct exchange *x);   /* a file, as `kith flag apply` takes it; `anew` */
 void native_report_flag(struct exchange *x); /* one report, or a list */
 void native_flag_value(struct exchange *x);  /* `user`, `service`; out of the lookup file */
 void native_ofrep_flag(struct exchange *x);  /* the same for OpenFeature's clients */
 void native_ofrep_flags(struct exchange *x);
-void native_ports(struct exchange *x);
-void native_jobs(struct exchange *x);
-void native_job(struct exchange *x);
-void native_run_job(struct exchange *x);
 void native_drop_data(struct exchange *x);
 void native_move(struct exchange *x);
 void native_drain(struct exchange *x);
@@ -181,7 +110,6 @@ void native_rebalance(struct exchange *x);
 
 /* Changes: the fields of their messages (proto/client.toml) as members of a JSON object, or as parameters. A command
  * takes `id`, a ULID of the client's: said again it is done once. */
-void native_submit(struct exchange *x); /* any `change` */
 void native_validate(struct exchange *x);
 void native_apply(struct exchange *x); /* the body is a service file, in YAML or JSON */
 void native_scale(struct exchange *x);
@@ -197,14 +125,7 @@ void native_check_service(struct exchange *x);
 void native_check_instance(struct exchange *x);
 void native_register(struct exchange *x);
 void native_register_any(struct exchange *x); /* one, or a list: all of them or none */
-void native_deregister(struct exchange *x);
 void native_end_session(struct exchange *x);
-void native_report(struct exchange *x); /* how a registered endpoint does */
-void native_join(struct exchange *x);
-void native_leave(struct exchange *x);
-void native_reset_voters(struct exchange *x);
-void native_forget(struct exchange *x);
-void native_backup(struct exchange *x);
 void native_publish(struct exchange *x); /* the body is the message */
 
 #endif

@@ -2,178 +2,61 @@
 
 #include "api/v1/metrics.h"
 #include "api/v1/native.h"
+#include "api/v1/native_ask.h"
+#include "wire/frame.h"
 
-static const struct route routes[] = {
-    {METHOD_GET, ROUTE_READS, "/api/v1/members", native_members},
-    {METHOD_GET, ROUTE_READS, "/api/v1/members/:", native_member},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/members/:", native_forget},
-    {METHOD_GET, ROUTE_READS, "/api/v1/members/:/rtt", native_rtt},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/members/:/drain", native_drain},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/members/:/undrain", native_undrain},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/rebalance", native_rebalance},
-    {METHOD_GET, ROUTE_READS, "/api/v1/info", native_info},
-    {METHOD_GET, ROUTE_READS, "/api/v1/metrics", native_metrics},
-    {METHOD_GET, ROUTE_READS, "/api/v1/services", native_services},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/services", native_apply},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/services/:", native_service},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/services/:/file", native_service_file},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/services/:", native_remove},
-    {METHOD_GET, ROUTE_READS, "/api/v1/services/:/endpoints", native_endpoints},
-    {METHOD_GET, ROUTE_READS, "/api/v1/services/:/data", native_data},
-    {METHOD_GET, ROUTE_READS, "/api/v1/ports", native_ports},
-    {METHOD_GET, ROUTE_READS, "/api/v1/volumes", native_volumes},
-    {METHOD_GET, ROUTE_READS, "/api/v1/volumes/:", native_volume},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/volumes/:", native_create_volume},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/volumes/:", native_remove_volume},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/volumes/:/move", native_move_volume},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/volumes/:/replace", native_replace_volume},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/volumes/:/promote", native_promote_volume},
-    {METHOD_GET, ROUTE_READS, "/api/v1/volumes/:/snapshots", native_volume_snapshots},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/volumes/:/snapshots", native_create_snapshot},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/volumes/:/snapshots/:", native_remove_snapshot},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/volumes/:/snapshots/:/restore", native_restore_snapshot},
-    {METHOD_GET, ROUTE_READS, "/api/v1/backups", native_backups},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/backups/secrets", native_restore_secrets},
-    {METHOD_GET, ROUTE_READS, "/api/v1/backups/:/snapshots", native_snapshots},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/backups/:/run", native_start_backup},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/backups/:/restore", native_restore_backup},
-    {METHOD_GET, ROUTE_READS, "/api/v1/jobs", native_jobs},
-    {METHOD_GET, ROUTE_READS, "/api/v1/jobs/:", native_job},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/jobs/:/run", native_run_job},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/services/:/data/:", native_drop_data},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/move", native_move},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/scale", native_scale},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/stop", native_stop},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/start", native_start},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/restart", native_restart},
-    {METHOD_GET, ROUTE_READS, "/api/v1/services/:/rollout", native_rollout},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/services/:/logs", native_stored_logs},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/services/:/logs/:", native_log_lines},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/rollback", native_rollback},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/check", native_check_service},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/validate", native_validate},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/stop", native_stop_all},
-    {METHOD_GET, ROUTE_READS, "/api/v1/changes", native_changes},
-    {METHOD_GET, ROUTE_READS, "/api/v1/instances", native_instances},
-    {METHOD_GET, ROUTE_READS, "/api/v1/instances/:", native_instance},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/instances/:/logs", native_logs},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/instances/:/check", native_check_instance},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/registrations", native_register_any},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/registrations/:", native_register},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/registrations/:", native_deregister},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/registrations/:/health", native_report},
-    {METHOD_GET, ROUTE_READS, "/api/v1/sessions", native_sessions},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/sessions/:", native_end_session},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/whoami", native_whoami},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/whoami", native_revoke_token},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/can", native_can},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/roles", native_roles},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/roles", native_put_roles},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/roles/:", native_role},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/roles/:", native_drop_role},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/tokens", native_tokens},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/tokens", native_create_token},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/tokens/:", native_revoke_token},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/issuers", native_issuers},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/issuers/:", native_drop_issuer},
-    {METHOD_GET, ROUTE_OPEN, "/api/v1/login", native_ways_in},
-    {METHOD_POST, ROUTE_OPEN, "/api/v1/login", native_login},
-    {METHOD_GET, ROUTE_OPEN, "/api/v1/login/:", native_login_endpoint},
-    {METHOD_GET, ROUTE_READS, "/api/v1/bridges", native_bridges},
-    {METHOD_GET, ROUTE_READS, "/api/v1/bridges/:", native_bridge},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/bridges/:", native_end_bridge},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/bridges/:/exports", native_export_bridge},
-    {METHOD_GET, ROUTE_READS, "/api/v1/images", native_images},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/images/prune", native_images_prune},
-    {METHOD_GET, ROUTE_READS, "/api/v1/ingress", native_ingress},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/ingress", native_ingress_set},
-    {METHOD_GET, ROUTE_READS, "/api/v1/certs", native_certs},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/certs/retry", native_certs_retry},
-    {METHOD_GET, ROUTE_READS, "/api/v1/https", native_https},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/https", native_https_enable},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/https", native_https_disable},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/https/dns", native_https_dns},
-    {METHOD_GET, ROUTE_READS, "/api/v1/telemetry", native_telemetry},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/telemetry", native_telemetry_set},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/telemetry", native_telemetry_off},
-    {METHOD_GET, ROUTE_READS, "/api/v1/residency", native_residency},
-    {METHOD_GET, ROUTE_READS, "/api/v1/realms", native_realms},
-    {METHOD_GET, ROUTE_READS, "/api/v1/realms/:", native_realm},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/realms/:", native_put_realm},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/realms/:", native_drop_realm},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/realms/:/takeover", native_take_realm},
-    {METHOD_GET, ROUTE_READS, "/api/v1/stacks", native_stacks},
-    {METHOD_GET, ROUTE_READS, "/api/v1/stacks/:", native_stack},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/stacks/:", native_deploy},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/compose/config", native_compose_config},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/stacks/:", native_remove_stack},
-    {METHOD_GET, ROUTE_READS, "/api/v1/secrets", native_secrets},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/audit", native_audit},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/audit/heads", native_audit_heads},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/audit/status", native_audit_settings},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/audit/on", native_audit_on},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/audit/off", native_audit_off},
-    {METHOD_GET, ROUTE_READS, "/api/v1/rotation", native_rotation},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/secrets/:", native_drop_secret},
-    {METHOD_GET, ROUTE_READS, "/api/v1/flags", native_flags},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/flags", native_put_flags},
-    {METHOD_GET, ROUTE_READS, "/api/v1/flags/:", native_flag},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/flags/:", native_drop_flag},
-    {METHOD_GET, ROUTE_READS, "/api/v1/flags/:/value", native_flag_value},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/flags/:/reports", native_report_flag},
-    {METHOD_POST, ROUTE_READS, "/ofrep/v1/evaluate/flags", native_ofrep_flags},
-    {METHOD_POST, ROUTE_READS, "/ofrep/v1/evaluate/flags/:", native_ofrep_flag},
-    {METHOD_GET, ROUTE_READS, "/api/v1/graph", native_graph},
-    {METHOD_GET, ROUTE_READS, "/api/v1/graph/versions", native_graph_versions},
-    {METHOD_GET, ROUTE_READS, "/api/v1/graph/diff", native_graph_diff},
-    {METHOD_GET, ROUTE_READS, "/api/v1/impact/:", native_impact},
-    {METHOD_GET, ROUTE_READS, "/api/v1/health", native_health},
-    {METHOD_GET, ROUTE_READS, "/api/v1/why/:", native_why},
-    {METHOD_GET, ROUTE_READS, "/api/v1/why-not/:/:", native_why_not},
-    {METHOD_GET, ROUTE_READS, "/api/v1/what-if", native_what_if},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/what-if", native_what_if_applied},
-    {METHOD_GET, ROUTE_READS, "/api/v1/commands", native_commands},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/commands", native_submit},
-    {METHOD_GET, ROUTE_READS, "/api/v1/commands/:", native_command},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/batches", native_batch},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/commands/:/undo", native_undo_command},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/services/:/rename", native_rename},
-    {METHOD_GET, ROUTE_READS, "/api/v1/services/:/blame", native_blame},
-    {METHOD_GET, ROUTE_READS, "/api/v1/services/:/refs", native_refs},
-    {METHOD_GET, ROUTE_READS, "/api/v1/refs", native_refs},
-    {METHOD_GET, ROUTE_READS, "/api/v1/registry", native_registry},
-    {METHOD_GET, ROUTE_READS, "/api/v1/registry/stale", native_stale},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/registry/collect", native_collect},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/registry/migrate", native_migrate},
-    {METHOD_GET, ROUTE_READS, "/api/v1/conflicts", native_conflicts},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/conflicts/:/undo", native_undo},
-    {METHOD_GET, ROUTE_READS, "/api/v1/events", native_events},
-    {METHOD_GET, ROUTE_READS, "/api/v1/alerts", native_alerts},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/alerts/:/ack", native_ack_alert},
-    {METHOD_GET, ROUTE_READS, "/api/v1/silences", native_silences},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/silences", native_silence},
-    {METHOD_DELETE, ROUTE_CHANGES, "/api/v1/silences/:", native_end_silence},
-    {METHOD_GET, ROUTE_READS, "/api/v1/rules", native_alert_rules},
-    {METHOD_GET, ROUTE_SECRETS, "/api/v1/rules/file", native_alert_file},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/rules", native_put_alert_rules},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/rules/validate", native_check_alert_rules},
-    {METHOD_GET, ROUTE_READS, "/api/v1/heals", native_heals},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/heals/on", native_heal_on},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/heals/off", native_heal_off},
-    {METHOD_GET, ROUTE_READS, "/api/v1/flows", native_heal_flows},
-    {METHOD_PUT, ROUTE_CHANGES, "/api/v1/flows", native_put_heal_flows},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/flows/validate", native_check_heal_flows},
-    {METHOD_GET, ROUTE_READS, "/api/v1/history", native_history},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/figures", native_give_metrics},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/topics/*", native_publish},
-    {METHOD_GET, ROUTE_READS, "/api/v1/messages", native_messages},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/backup", native_backup},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/join", native_join},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/leave", native_leave},
-    {METHOD_POST, ROUTE_CHANGES, "/api/v1/voters/reset", native_reset_voters},
-    {METHOD_GET, ROUTE_READS, "/api/v1/prometheus", native_targets},
-    {METHOD_GET, ROUTE_READS, "/metrics", metrics_show},
-    {METHOD_GET, ROUTE_READS, "/v1/agent/metrics", metrics_show_consul},
+#include <string.h>
+
+#define BOUND_FIELDS_MAX 4
+
+/* A field of the request that the path or a query parameter sets: an entry of `bind` in proto/. */
+struct bound_field {
+    enum { FIELD_FROM_PATH, FIELD_FROM_QUERY, FIELD_FROM_FLAG } source;
+    size_t offset;
+    unsigned arg;          /* FIELD_FROM_PATH: the index of the path's argument */
+    const char *parameter; /* otherwise: the name of the query parameter */
 };
+
+/* The data of a route that has no handler of its own. */
+struct plain_request {
+    enum wire_kind kind;
+    exchange_answered *reply;
+    const struct wire_struct *body; /* the struct that body and query fill in; NULL: none */
+    size_t body_at;                 /* its offset in the request */
+    unsigned fields_n;
+    struct bound_field fields[BOUND_FIELDS_MAX];
+};
+
+static void bind_field(const struct exchange *x, const struct bound_field *field, uint8_t *request)
+{
+    if (field->source == FIELD_FROM_FLAG) {
+        bool flag = target_flag(&x->target, field->parameter);
+
+        memcpy(request + field->offset, &flag, sizeof(flag));
+    } else {
+        struct bytes text = field->source == FIELD_FROM_PATH
+                                ? x->match.args[field->arg]
+                                : target_get(&x->target, field->parameter);
+
+        memcpy(request + field->offset, &text, sizeof(text));
+    }
+}
+
+/* Bound fields are set last, so that the body cannot name another object than the path. */
+static void send_plain_request(struct exchange *x)
+{
+    const struct plain_request *plain = x->match.route->data;
+    struct arena mem = {0};
+    uint8_t *request = arena_alloc(&mem, frame_kind(plain->kind)->type->size);
+
+    if (!plain->body || native_read(x, plain->body, request + plain->body_at)) {
+        for (unsigned i = 0; i < plain->fields_n; i++)
+            bind_field(x, &plain->fields[i], request);
+        native_ask(x, plain->kind, request, plain->reply);
+    }
+    arena_deinit(&mem);
+}
+
+#include "wire/gen/routes.inc"
 
 const struct route_table native_routes = {routes, sizeof(routes) / sizeof(routes[0])};

@@ -1,6 +1,6 @@
 #ifndef KITH_NATIVE_ROUTES_H
 #define KITH_NATIVE_ROUTES_H
-/* All of Kith's own API, and /metrics. */
+/* The routes of Kith's own API and of /metrics, which proto/ declares. */
 #include "http/route.h"
 
 extern const struct route_table native_routes;

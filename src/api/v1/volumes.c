@@ -4,18 +4,6 @@
 #include "wire/gen/snapshot.h"
 #include "wire/gen/volume.h"
 
-void native_volumes(struct exchange *x)
-{
-    struct get_volumes request = {.stack = target_get(&x->target, "stack")};
-
-    native_ask(x, WIRE_GET_VOLUMES, &request, native_list);
-}
-
-void native_volume(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_VOLUMES, &(struct get_volumes){.name = x->match.args[0]}, native_one);
-}
-
 static void change(struct exchange *x, enum volume_action action)
 {
     struct change_volume request = {0};
@@ -50,12 +38,6 @@ void native_promote_volume(struct exchange *x)
 void native_remove_volume(struct exchange *x)
 {
     change(x, VOLUME_ACTION_REMOVE);
-}
-
-void native_volume_snapshots(struct exchange *x)
-{
-    native_ask(x, WIRE_GET_VOLUME_SNAPSHOTS, &(struct get_volume_snapshots){x->match.args[0]},
-               native_list);
 }
 
 static void change_snapshot(struct exchange *x, enum snapshot_action action)

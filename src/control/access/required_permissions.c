@@ -544,222 +544,49 @@ static void revoke_token(struct needs *n, const void *request)
 
 /* ---- all kinds ---- */
 
-enum about { ABOUT_NOTHING, ABOUT_ALL, ABOUT_HERE, ABOUT_FIELD, ABOUT_REQUEST };
-
-struct line {
+/* The `permission` of a message in proto/. */
+struct request_permission {
     enum wire_kind kind;
-    enum about about;
+    enum { SCOPE_NONE, SCOPE_ALL, SCOPE_HOST, SCOPE_NAMED, SCOPE_FUNCTION } scope;
     enum access_right right;
     enum object_kind object;
-    size_t name_at;
-    void (*find)(struct needs *n, const void *request);
+    size_t name_at; /* SCOPE_NAMED: the offset of the field that names the object */
+    void (*find)(struct needs *n, const void *request); /* SCOPE_FUNCTION */
 };
 
-#define LINE(message, how, may, what)                                                              \
-    .kind = WIRE_##message, .about = ABOUT_##how, .right = ACCESS_RIGHT_##may,                     \
-    .object = OBJECT_KIND_##what
-#define FREE(message)                                                                              \
-    {                                                                                              \
-        .kind = WIRE_##message                                                                     \
-    }
-#define ALL(message, may, what)                                                                    \
-    {                                                                                              \
-        LINE(message, ALL, may, what)                                                              \
-    }
-#define HERE(message, may, what)                                                                   \
-    {                                                                                              \
-        LINE(message, HERE, may, what)                                                             \
-    }
-#define FIELD(message, may, what, type, field)                                                     \
-    {                                                                                              \
-        LINE(message, FIELD, may, what), .name_at = offsetof(struct type, field)                   \
-    }
-#define BY(message, function)                                                                      \
-    {                                                                                              \
-        .kind = WIRE_##message, .about = ABOUT_REQUEST, .find = (function)                         \
-    }
+#include "wire/gen/permissions.inc"
 
-static const struct line lines[] = {
-    BY(REGISTER_ENDPOINT, needs_register),
-    BY(REGISTER_ENDPOINTS, needs_register_all),
-    BY(DEREGISTER_ENDPOINT, needs_deregister),
-    BY(REPORT_ENDPOINT, needs_report),
-    BY(CHECK_ENDPOINT, needs_check),
-    BY(MAINTAIN, needs_maintain),
-    BY(PUT_QUERY, needs_put_query),
-    BY(DROP_QUERY, needs_drop_query),
-    FREE(GET_QUERIES),
-    FIELD(GIVE_FIGURES, WRITE, SERVICE, give_figures, service),
-
-    BY(CHANGE_KEYS, needs_keys),
-    BY(READ_ABROAD, needs_remote_keys),
-    HERE(OPEN_SESSION, WRITE, SESSION),
-    BY(RENEW_SESSION, needs_renew_session),
-    BY(END_SESSION, needs_end_session),
-    FREE(GET_SESSIONS),
-
-    BY(PUBLISH, needs_publish),
-    BY(SUBSCRIBE, needs_subscribe),
-    FREE(TAKEN),
-    FREE(UNSUBSCRIBE),
-    BY(GET_BUS, bus),
-    BY(GET_BUS_KEY, bus_key),
-    ALL(BUS_CHANGE, RUN, ANY),
-
-    FREE(GET_FLAGS),
-    BY(PUT_FLAGS, put_flags),
-    FIELD(DROP_FLAG, WRITE, FLAG, drop_flag, name),
-    FIELD(REPORT_FLAG, WRITE, FLAG, report_flag, name),
-
-    FREE(GET_SECRETS),
-    FIELD(PUT_SECRET, WRITE, SECRET, put_secret, name),
-    FIELD(DROP_SECRET, WRITE, SECRET, drop_secret, name),
-
-    BY(APPLY, apply),
-    BY(GET_PLAN, plan),
-    FREE(GET_STACKS),
-    FIELD(REMOVE_STACK, RUN, STACK, remove_stack, stack),
-    BY(CHANGE, change),
-    BY(SUBMIT_BATCH, batch),
-    FIELD(GET_BLAME, SEE, SERVICE, get_blame, service),
-    ALL(GET_REFS, SEE, SERVICE),
-    ALL(GET_REGISTRY, SEE, CLUSTER),
-    FIELD(RUN_JOB, RUN, SERVICE, run_job, service),
-    BY(EXEC, exec),
-    BY(CHECK_NOW, check_now),
-    BY(GET_LOGS, logs),
-    BY(LIST_LOGS, stored_logs),
-    BY(GET_WHY, why),
-    BY(GET_HEALTH, health),
-    BY(GET_HISTORY, history),
-    FIELD(GET_WHY_NOT, SEE, SERVICE, get_why_not, service),
-    FIELD(GET_ENDPOINTS, SEE, SERVICE, get_endpoints, service),
-    FIELD(GET_ROLLOUT, SEE, SERVICE, get_rollout, service),
-    BY(GET_SERVICES, services),
-    FREE(GET_INSTANCES),
-    FREE(GET_PORTS),
-    FREE(GET_JOBS),
-    FREE(GET_DATA),
-    FREE(GET_VOLUMES),
-    FREE(GET_BLOB),
-    BY(CHANGE_VOLUME, change_volume),
-    BY(CHANGE_VOLUME_SNAPSHOT, change_volume_snapshot),
-    BY(GET_VOLUME_SNAPSHOTS, get_volume_snapshots),
-    BY(GET_BACKUPS, get_backups),
-    BY(GET_SNAPSHOTS, get_snapshots),
-    BY(START_BACKUP, start_backup),
-    BY(RESTORE_BACKUP, restore_backup),
-    ALL(RESTORE_SECRETS, RUN, ANY), /* it sends any secret to any server */
-    BY(PUT_BLOB, put_blob),
-    BY(RESOLVE_IMAGES, resolve_images),
-    BY(GET_PUSHED, get_pushed),
-    BY(PUSH_IMAGE, push_image),
-    BY(PUT_LAYER, put_layer),
-    BY(UNTAG_IMAGE, untag_image),
-    FREE(GET_GRAPH),
-
-    FREE(PING),
-    FREE(GET_MEMBERS),
-    FREE(GET_RTT),
-    HERE(GET_INFO, SEE, AGENT),
-    HERE(JOIN, WRITE, AGENT),
-    HERE(LEAVE, RUN, AGENT),
-    ALL(FORGET, RUN, CLUSTER),
-    ALL(RESET_VOTERS, RUN, CLUSTER),
-    ALL(GET_ROTATION, SEE, CLUSTER),
-    ALL(PUT_ROTATION, GRANT, CLUSTER),
-    ALL(GET_IMAGES, SEE, SERVICE),
-    ALL(PRUNE_IMAGES, RUN, NODE),
-    ALL(GET_INGRESS, SEE, CLUSTER),
-    ALL(PUT_INGRESS, RUN, CLUSTER),
-    FREE(GET_CERTIFICATES),
-    ALL(GET_HTTPS, SEE, CLUSTER),
-    ALL(ENABLE_HTTPS, RUN, CLUSTER),
-    ALL(DISABLE_HTTPS, RUN, CLUSTER),
-    ALL(RETRY_CERTIFICATES, RUN, CLUSTER),
-    ALL(PUT_HTTPS_DNS, RUN, ANY), /* a provider gets any secret, and may be any program */
-    ALL(GET_TELEMETRY, SEE, CLUSTER),
-    ALL(PUT_TELEMETRY, GRANT, ANY), /* it sends any secret, and all logs, to any server */
-    HERE(GET_METRICS_REPORT, SEE, AGENT),
-
-    ALL(GET_AUDIT, READ, ACCESS),
-    ALL(GET_AUDIT_HEADS, READ, ACCESS),
-    ALL(GET_AUDIT_SETTINGS, READ, ACCESS),
-    ALL(PUT_AUDIT_SETTINGS, GRANT, ACCESS),
-
-    ALL(GET_WHAT_IF, SEE, CLUSTER),
-    ALL(GET_IMPACT, SEE, CLUSTER),
-    ALL(GET_GRAPH_VERSIONS, SEE, CLUSTER),
-    ALL(GET_GRAPH_DIFF, SEE, CLUSTER),
-    BY(GET_COMMANDS, commands),
-    ALL(GET_EVENTS, SEE, CLUSTER),
-    BY(GET_CONFLICTS, conflicts),
-    ALL(GET_ALERTS, SEE, CLUSTER),
-    ALL(GET_SILENCES, SEE, CLUSTER),
-    BY(GET_ALERT_RULES, alert_rules),
-    ALL(MARK_ALERT, WRITE, CLUSTER),
-    ALL(PUT_ALERT_RULES, RUN, ANY),
-    ALL(GET_HEALS, SEE, CLUSTER),
-    ALL(GET_HEAL_FLOWS, SEE, CLUSTER),
-    ALL(PUT_HEAL_FLOWS, RUN, ANY),
-
-    ALL(GET_BRIDGES, SEE, BRIDGE),
-    ALL(GET_RESIDENCY, SEE, BRIDGE),
-    ALL(GET_REALMS, SEE, BRIDGE),
-    FIELD(PROBE_BRIDGE, WRITE, BRIDGE, probe_bridge, name),
-    FIELD(INVITE_BRIDGE, GRANT, BRIDGE, invite_bridge, name),
-    FIELD(EXPORT_BRIDGE, GRANT, BRIDGE, export_bridge, name),
-    FIELD(END_BRIDGE, GRANT, BRIDGE, end_bridge, name),
-    ALL(JOIN_BRIDGE, GRANT, BRIDGE),
-    ALL(PUT_RESIDENCY, GRANT, BRIDGE),
-    ALL(PUT_REALM, GRANT, ANY), /* another cluster may say what runs here */
-    ALL(DROP_REALM, GRANT, BRIDGE),
-    ALL(TAKE_REALM, RUN, ANY),
-
-    FREE(GET_IDENTITY),
-    BY(ASK_MAY, ask_may),
-    ALL(GET_ROLES, READ, ACCESS),
-    ALL(GET_TOKENS, READ, ACCESS),
-    ALL(GET_LOGINS, READ, ACCESS),
-    ALL(PUT_ROLES, GRANT, ACCESS),
-    ALL(DROP_ROLE, GRANT, ACCESS),
-    ALL(PUT_TOKEN, GRANT, ACCESS),
-    BY(REVOKE_TOKEN, revoke_token),
-    ALL(PUT_LOGIN, GRANT, ACCESS),
-    ALL(GET_CLIENT_SECRET, GRANT, ANY),
-};
-
-static enum needs_result read_request(struct needs *n, const struct line *line,
+static enum needs_result read_request(struct needs *n, const struct request_permission *p,
                                       const struct incoming *in, struct wire_error *err)
 {
-    const struct wire_struct *type = frame_kind(line->kind)->type;
+    const struct wire_struct *type = frame_kind(p->kind)->type;
     uint8_t *request = arena_alloc(&n->mem, type->size);
 
     if (wire_decode(request, type, in->payload, &n->mem, err) != 0)
         return NEEDS_UNREADABLE;
-    if (line->find)
-        line->find(n, request);
+    if (p->scope == SCOPE_FUNCTION)
+        p->find(n, request);
     else
-        needs_add(n, line->right,
-                  authority_one(line->object, wire_load_bytes(request + line->name_at)));
+        needs_add(n, p->right, authority_one(p->object, wire_load_bytes(request + p->name_at)));
     return NEEDS_FOUND;
 }
 
 enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err)
 {
-    const struct line *line = lines, *end = lines + sizeof(lines) / sizeof(lines[0]);
+    const struct request_permission *p = permissions;
+    const struct request_permission *end = p + sizeof(permissions) / sizeof(permissions[0]);
 
-    while (line < end && line->kind != in->envelope->kind)
-        line++;
-    if (line == end) {
+    while (p < end && p->kind != in->envelope->kind)
+        p++;
+    if (p == end) {
         NEED_ALL(GRANT, ANY);
         return NEEDS_UNTAUGHT;
     }
-    if (line->about == ABOUT_ALL)
-        needs_add(n, line->right, authority_all(line->object));
-    else if (line->about == ABOUT_HERE)
-        needs_here(n, line->right, line->object);
-    else if (line->about != ABOUT_NOTHING)
-        return read_request(n, line, in, err);
+    if (p->scope == SCOPE_ALL)
+        needs_add(n, p->right, authority_all(p->object));
+    else if (p->scope == SCOPE_HOST)
+        needs_here(n, p->right, p->object);
+    else if (p->scope != SCOPE_NONE)
+        return read_request(n, p, in, err);
     return NEEDS_FOUND;
 }

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_REQUEST_NEEDS_H
 #define KITH_CONTROL_REQUEST_NEEDS_H
 /*
- * The permissions that each request needs, and on which objects. A new kind of request gets a line in the table of
- * required_permissions.c. Until then it needs every permission, so only admins can send it.
+ * The permissions that each request needs, and on which objects. The `permission` of a message in proto/
+ * declares them, or names a function of this module that derives them from the request. A message that users cannot
+ * send has no declaration, and needs every permission.
  *
  * A list request needs no permission if its response is filtered (auth/response_filter.h).
  */

@@ -175,8 +175,8 @@ static void take_bus_change(const struct inquiry *q)
     buf_deinit(&out);
 }
 
-static void receive(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
-                    uint32_t kind, bool forwarded)
+void audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
+                            const struct incoming *in, uint32_t kind, bool forwarded)
 {
     struct inquiry q = {r, c, t, in, reads_begin(r, in, forwarded)};
     const struct wire_struct *type = frame_kind(kind)->type;
@@ -197,28 +197,6 @@ static void receive(struct reads *r, struct context *c, struct turn *t, const st
     else
         put_settings(&q, request);
     arena_deinit(&mem);
-}
-
-bool audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
-                            const struct incoming *in)
-{
-    uint32_t kind = in->envelope->kind;
-
-    if (kind != WIRE_GET_AUDIT && kind != WIRE_GET_AUDIT_HEADS && kind != WIRE_GET_AUDIT_SETTINGS &&
-        kind != WIRE_PUT_AUDIT_SETTINGS && kind != WIRE_BUS_CHANGE)
-        return false;
-    if (authority_sends(in->who.kind, authority_verb_of(kind)))
-        receive(r, c, t, in, kind, /* forwarded= */ false);
-    else
-        turn_fail(t, in, FAIL_CODE_NOT_ALLOWED, "a %s may not do this",
-                  principal_kind_name(in->who.kind));
-    return true;
-}
-
-void audit_requests_forwarded(struct reads *r, struct context *c, struct turn *t,
-                              const struct incoming *in, uint32_t kind)
-{
-    receive(r, c, t, in, kind, /* forwarded= */ true);
 }
 
 void audit_requests_answered(struct reads *r, struct context *c, struct turn *t,

@@ -6,12 +6,8 @@
  */
 #include "control/requests/reads.h"
 
-/* False: it is none of them. */
-bool audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
-                            const struct incoming *in);
-/* get_audit or get_audit_heads, as a part of forward. */
-void audit_requests_forwarded(struct reads *r, struct context *c, struct turn *t,
-                              const struct incoming *in, uint32_t kind);
+void audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
+                            const struct incoming *in, uint32_t kind, bool forwarded);
 void audit_requests_answered(struct reads *r, struct context *c, struct turn *t,
                              const struct event_audited *e);
 

@@ -252,12 +252,6 @@ static bool read_secrets(struct asking *a, const struct restore_secrets *r)
     return read_repository(a, BACKUP_TASK_SECRETS, &source);
 }
 
-bool backup_is_request(uint32_t kind)
-{
-    return kind == WIRE_GET_BACKUPS || kind == WIRE_GET_SNAPSHOTS || kind == WIRE_START_BACKUP ||
-           kind == WIRE_RESTORE_BACKUP || kind == WIRE_RESTORE_SECRETS;
-}
-
 void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind)
 {

@@ -9,7 +9,6 @@
 
 #define BACKUP_READ_TIME (100 * KITH_SEC)
 
-bool backup_is_request(uint32_t kind);
 /* `kind` is that of the message, which may be inside a `forward`. */
 void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind);

@@ -285,12 +285,6 @@ static void answer_impact(struct place *place, struct context *c, struct turn *t
     arena_deinit(&mem);
 }
 
-bool graph_is_asked(uint32_t kind)
-{
-    return kind == WIRE_GET_GRAPH || kind == WIRE_GET_GRAPH_VERSIONS ||
-           kind == WIRE_GET_GRAPH_DIFF || kind == WIRE_GET_IMPACT;
-}
-
 void graph_answer(struct place *place, struct context *c, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->kind == WIRE_GET_GRAPH)

@@ -5,7 +5,6 @@
 
 struct place;
 
-bool graph_is_asked(uint32_t kind); /* by a request of this kind */
 void graph_answer(struct place *place, struct context *c, struct turn *t,
                   const struct incoming *in);
 

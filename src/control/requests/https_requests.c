@@ -337,13 +337,6 @@ static void dispatch(struct call *x, uint32_t kind, const void *request)
         retry(x, request);
 }
 
-bool https_is_request(uint32_t kind)
-{
-    return kind == WIRE_GET_CERTIFICATES || kind == WIRE_GET_HTTPS || kind == WIRE_ENABLE_HTTPS ||
-           kind == WIRE_DISABLE_HTTPS || kind == WIRE_PUT_HTTPS_DNS ||
-           kind == WIRE_RETRY_CERTIFICATES;
-}
-
 void https_answer(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct call x = {.c = c, .t = t, .in = in};

@@ -3,7 +3,6 @@
 /* The requests of `kith certs`, and certificates in `kith why`. No answer has a key. */
 #include "control/requests/lines.h"
 
-bool https_is_request(uint32_t kind);
 void https_answer(struct context *c, struct turn *t, const struct incoming *in);
 
 /* A line for each name of the service whose certificate is missing or has a problem. */

@@ -1,15 +1,15 @@
-#include "control/requests/registry.h"
-
+/*
+ * `kith registry`: how many rows each table has on this host, and which are stale (commands/stale.h). `kith refs`:
+ * where services are named, and what these names resolve to (catalog/references.h).
+ */
 #include "control/catalog/references.h"
-#include "control/commands/batches.h"
 #include "control/commands/command_history.h"
 #include "control/commands/stale.h"
-#include "control/commands/undo.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
-#include "control/requests/blame.h"
 #include "state/merge.h"
 #include "wire/gen/batch.h"
+#include "wire/gen/request_handlers.h"
 #include "wire/text.h"
 
 #define TABLES      64u /* numbers that tables can have */
@@ -98,8 +98,9 @@ static void answer_stale(const struct context *c, struct turn *t, const struct i
     buf_deinit(&out);
 }
 
-static void answer_registry(const struct context *c, struct turn *t, const struct incoming *in)
+void registry_answer(struct control *control, struct turn *t, const struct incoming *in)
 {
+    const struct context *c = &control->context;
     struct get_registry request;
     struct arena mem = {0};
     struct wire_error err;
@@ -183,8 +184,9 @@ static void answer_refs(struct referring *r, struct turn *t, const struct incomi
     buf_deinit(&out);
 }
 
-static void find_refs(const struct context *c, struct turn *t, const struct incoming *in)
+void registry_answer_refs(struct control *control, struct turn *t, const struct incoming *in)
 {
+    const struct context *c = &control->context;
     struct get_refs request;
     struct arena mem = {0};
     struct wire_error err;
@@ -201,27 +203,3 @@ static void find_refs(const struct context *c, struct turn *t, const struct inco
 }
 
 /* ---- which ---- */
-
-bool registry_is_asked(uint32_t kind)
-{
-    return kind == WIRE_SUBMIT_BATCH || kind == WIRE_GET_COMMANDS || kind == WIRE_GET_CONFLICTS ||
-           kind == WIRE_GET_BLAME || kind == WIRE_GET_REFS || kind == WIRE_GET_REGISTRY;
-}
-
-void registry_receive(struct control *c, struct turn *t, const struct incoming *in)
-{
-    uint32_t kind = in->envelope->kind;
-
-    if (kind == WIRE_SUBMIT_BATCH)
-        batch_submit(c, t, in);
-    else if (kind == WIRE_GET_COMMANDS)
-        answer_commands(&c->context, t, in);
-    else if (kind == WIRE_GET_CONFLICTS)
-        undo_answer(&c->context, t, in);
-    else if (kind == WIRE_GET_BLAME)
-        blame_answer(&c->context, t, in);
-    else if (kind == WIRE_GET_REFS)
-        find_refs(&c->context, t, in);
-    else
-        answer_registry(&c->context, t, in);
-}

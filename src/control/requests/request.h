@@ -1,8 +1,7 @@
 #ifndef KITH_CONTROL_REQUEST_H
 #define KITH_CONTROL_REQUEST_H
 /*
- * The client requests about services: who may send them, and which module handles each. All except commands and logs
- * are answered immediately from this host's own memory (answer.h).
+ * Dispatches each message that has a `handler` in proto/, after checking its `sender`.
  */
 #include "control/common/context.h"
 

@@ -191,12 +191,6 @@ static bool take_untag(struct taking *x)
     return true;
 }
 
-bool image_pushes_handles(uint32_t kind)
-{
-    return kind == WIRE_GET_PUSHED || kind == WIRE_PUSH_IMAGE || kind == WIRE_PUT_LAYER ||
-           kind == WIRE_UNTAG_IMAGE;
-}
-
 void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
                           const struct incoming *in)
 {

@@ -23,7 +23,6 @@ struct image_pushes { /* a zeroed one is valid */
 
 void image_pushes_deinit(struct image_pushes *all);
 
-bool image_pushes_handles(uint32_t kind);
 void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
                           const struct incoming *in);
 /* False: it is the answer to something else. */

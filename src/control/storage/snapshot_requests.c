@@ -145,12 +145,6 @@ static void change(struct snapshot_requests *all, const struct context *c, struc
         begin(all, t, in, request, v, place);
 }
 
-bool snapshot_requests_handle(uint32_t kind)
-{
-    return kind == WIRE_CHANGE_VOLUME_SNAPSHOT || kind == WIRE_GET_VOLUME_SNAPSHOTS ||
-           kind == WIRE_SNAPSHOT_REQUEST;
-}
-
 void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *tasks,
                                struct context *c, struct turn *t, const struct incoming *in)
 {

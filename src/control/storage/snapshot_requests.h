@@ -19,7 +19,6 @@ struct snapshot_requests { /* a zeroed one is valid and empty */
 };
 
 void snapshot_requests_deinit(struct snapshot_requests *all);
-bool snapshot_requests_handle(uint32_t kind);
 void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *tasks,
                                struct context *c, struct turn *t, const struct incoming *in);
 void snapshot_requests_settle(struct snapshot_requests *all, struct volume_work *w);

@@ -8,7 +8,6 @@
 #include "control/storage/directory_volumes.h"
 #include "control/storage/snapshot_home.h"
 #include "control/storage/volume_home.h"
-#include "control/storage/volume_list.h"
 #include "control/storage/volume_move.h"
 #include "state/journal.h"
 
@@ -69,53 +68,6 @@ void storage_row(struct storage *s, struct context *c, struct turn *t, const str
     if (row->table == TABLE_ID_STORED && row->key.len > 2 * sizeof(struct ulid)) {
         s->blobs.counted = false;
         c->dirty = true;
-    }
-}
-
-bool storage_handles(uint32_t kind)
-{
-    return image_pushes_handles(kind) || snapshot_requests_handle(kind) ||
-           kind == WIRE_CHANGE_VOLUME || kind == WIRE_GET_VOLUMES || kind == WIRE_PUT_BLOB ||
-           kind == WIRE_GET_BLOB || kind == WIRE_PROPOSE_VOLUMES || kind == WIRE_GET_IMAGES ||
-           kind == WIRE_PRUNE_IMAGES || kind == WIRE_RESOLVE_IMAGES;
-}
-
-void storage_receive(struct storage *s, struct key_store *store, struct context *c, struct turn *t,
-                     const struct incoming *in)
-{
-    if (image_pushes_handles(in->envelope->kind)) {
-        image_pushes_receive(&s->pushes, c, t, in);
-        return;
-    }
-    if (snapshot_requests_handle(in->envelope->kind)) {
-        snapshot_requests_receive(&s->snapshots, &s->tasks, c, t, in);
-        return;
-    }
-    switch (in->envelope->kind) {
-    case WIRE_CHANGE_VOLUME:
-        volume_requests_take(&s->requests, c, t, in);
-        c->dirty = true;
-        break;
-    case WIRE_GET_VOLUMES:
-        volume_list_answer(c, t, in);
-        break;
-    case WIRE_PUT_BLOB:
-        blobs_put(&s->blobs, c, t, in);
-        break;
-    case WIRE_GET_BLOB:
-        blobs_get(c, t, in);
-        break;
-    case WIRE_GET_IMAGES:
-        image_copies_list(&s->images, c, t, in);
-        break;
-    case WIRE_PRUNE_IMAGES:
-        image_copies_prune(c, t, in);
-        break;
-    case WIRE_RESOLVE_IMAGES:
-        image_tags_resolve(&s->tags, c, t, in);
-        break;
-    default:
-        volume_draft_receive(store, c, t, in->payload);
     }
 }
 

@@ -33,9 +33,6 @@ void storage_load(struct context *c, struct turn *t);
 /* Any row has changed. */
 void storage_row(struct storage *s, struct context *c, struct turn *t, const struct row *row);
 
-bool storage_handles(uint32_t kind);
-void storage_receive(struct storage *s, struct key_store *store, struct context *c, struct turn *t,
-                     const struct incoming *in);
 void storage_answered(struct storage *s, struct context *c, struct turn *t,
                       const struct event_data_moved *e);
 

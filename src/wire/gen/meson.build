@@ -28,3 +28,17 @@ foreach output : wire_generated.to_list()
         wire_headers += output
     endif
 endforeach
+
+# The tables of senders, permissions, handlers and routes. Each is included by one file of a higher layer.
+wire_headers += custom_target(
+    'requests-generated',
+    output: ['dispatch.inc', 'permissions.inc', 'request_handlers.h', 'routes.inc', 'senders.inc'],
+    command: [
+        find_program('/usr/bin/python3'),
+        '-B',
+        files('../../../scripts/requestgen.py'),
+        '--out', '@OUTDIR@',
+        meson.project_source_root() / 'proto',
+    ],
+    depend_files: files(wire_inputs, '../../../proto/http/routes.toml', '../../../scripts/lib/declarations.py'),
+)

@@ -13,9 +13,9 @@ static void two(struct exchange *x)
 }
 
 static const struct route routes[] = {
-    {METHOD_GET, ROUTE_READS, "/v1/kv/:/x/:", one},
-    {METHOD_GET, ROUTE_READS, "/v1/kv/all", two},
-    {METHOD_PUT | METHOD_DELETE, ROUTE_READS, "/v1/kv/:", one},
+    {METHOD_GET, ROUTE_READS, "/v1/kv/:/x/:", one, ROUTE_UNCHECKED},
+    {METHOD_GET, ROUTE_READS, "/v1/kv/all", two, ROUTE_UNCHECKED},
+    {METHOD_PUT | METHOD_DELETE, ROUTE_READS, "/v1/kv/:", one, ROUTE_UNCHECKED},
 };
 
 static const struct route_table first = {routes, 2},

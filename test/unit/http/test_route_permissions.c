@@ -1,7 +1,7 @@
 /* The permission of every route of the daemon. Any change shows as a diff of route_permissions.txt. */
 #include "auth/access_text.h"
 #include "golden.h"
-#include "http/route_needs.h"
+#include "http/route.h"
 #include "stand.h"
 
 #define ROUTES_MAX 1024

@@ -13,3 +13,9 @@ test(
     args: files('test_wiregen.py'),
     suite: ['unit', 'wire'],
 )
+test(
+    'wire-requestgen',
+    find_program('/usr/bin/python3'),
+    args: files('test_requestgen.py'),
+    suite: ['unit', 'wire'],
+)

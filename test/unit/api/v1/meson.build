@@ -3,8 +3,8 @@ unit_modules = [
     'metrics',
     'native',
     'native_ask',
+    'native_routes',
     'pick',
-    'verbs',
 ]
 unit_sources = files('../../http/stand.c')
 unit_deps = [kith_api_consul_dep, kith_api_ui_dep, kith_http_dep, kith_wire_dep, jansson]
