@@ -1,5 +1,7 @@
 #include "cmd/kith/groups.h"
 
+#include <string.h>
+
 const struct verb_group everyday_groups[] = {
     {NULL,
      "Deploy",
@@ -13,8 +15,7 @@ const size_t everyday_groups_n = sizeof(everyday_groups) / sizeof(*everyday_grou
 const struct verb_group verb_groups[] = {
     {"apps",
      "Stacks, Compose files and images",
-     {"deploy", "stacks", "ps", "down", "compose config", "compose keys", "push", "images",
-      "images prune", "images login"}},
+     {"deploy", "stacks", "ps", "down", "compose *", "push", "images", "images *"}},
     {"workloads",
      "Services and jobs",
      {"apply", "diff", "validate", "schema", "import compose", "services", "service", "instances",
@@ -23,35 +24,14 @@ const struct verb_group verb_groups[] = {
     {"debugging",
      "Troubleshooting",
      {"status", "doctor", "why", "why-not", "logs", "events", "exec", "cp", "forward", "check",
-      "health", "probe", "profile", "graph", "graph versions", "graph diff", "impact", "what-if",
-      "exposure"}},
+      "health", "probe", "profile", "graph", "graph *", "impact", "what-if", "exposure"}},
     {"monitoring",
      "Metrics, alerts and auto-remediation",
-     {"top",
-      "plot",
-      "forecast",
-      "advise",
-      "report",
-      "alerts",
-      "alerts ack",
-      "alerts silence",
-      "alerts silences",
-      "alerts unsilence",
-      "alerts rules",
-      "alerts validate",
-      "heal",
-      "heal on",
-      "heal off",
-      "heal flows",
-      "heal validate",
-      "telemetry",
-      "telemetry set",
-      "telemetry off"}},
+     {"top", "plot", "forecast", "advise", "report", "alerts", "alerts *", "heal", "heal *",
+      "telemetry", "telemetry *"}},
     {"storage",
      "Volumes, snapshots and backups",
-     {"volumes", "volume create", "volume import", "volume move", "volume promote",
-      "volume snapshot", "volume snapshots", "volume restore", "volume rm", "data", "move",
-      "backups", "backups init", "backups ls", "backups run", "backups secrets", "restore"}},
+     {"volumes", "volume *", "data", "move", "backups", "backups *", "restore"}},
     {"networking",
      "Ingress, certificates and service discovery",
      {"ports", "ingress", "ingress set", "ingress address", "certs", "certs enable", "certs dns",
@@ -59,53 +39,55 @@ const struct verb_group verb_groups[] = {
       "register", "deregister"}},
     {"configuration",
      "Secrets, feature flags and the key-value store",
-     {"secret set", "secret list", "secret rm", "flag list", "flag show", "flag get", "flag set",
-      "flag reset", "flag rollout", "flag experiment", "flag report", "flag apply", "flag rm",
-      "kv get", "kv put", "kv ls", "kv rm", "sessions", "end session"}},
+     {"secret *", "flag *", "kv *", "sessions", "end session"}},
     {"hosts",
      "Hosts and the cluster",
      {"setup", "members", "info", "rtt", "drain", "undrain", "rebalance", "join", "leave", "forget",
       "voters reset", "cluster init", "token new", "backup"}},
     {"security",
      "Permissions, tokens, keys and the audit log",
-     {"login",        "logout",         "whoami",       "can",          "role list",
-      "role show",    "role apply",     "role rm",      "token create", "token list",
-      "token revoke", "issuer list",    "issuer apply", "issuer rm",    "key new",
-      "key renew",    "cluster rotate", "cluster keys", "audit",        "audit on",
-      "audit off",    "audit status",   "audit verify", "audit export", "audit heads"}},
+     {"login",          "logout",       "whoami",      "can",          "role *",    "token create",
+      "token list",     "token revoke", "issuer list", "issuer apply", "issuer rm", "key *",
+      "cluster rotate", "cluster keys", "audit",       "audit on",     "audit off", "audit status",
+      "audit verify",   "audit export", "audit heads"}},
     {"history",
      "Changes and the cluster state",
-     {"commands", "blame service", "undo", "batch", "conflicts", "refs", "registry",
-      "registry stale", "registry collect", "registry migrate"}},
+     {"commands", "blame service", "undo", "batch", "conflicts", "refs", "registry", "registry *"}},
     {"federation",
      "Other clusters",
-     {"bridges", "bridge", "bridge new", "bridge join", "bridge export", "bridge rm", "standby",
-      "standby new", "standby accept", "standby rm", "takeover", "verify", "residency",
+     {"bridges", "bridge", "bridge *", "standby", "standby *", "takeover", "verify", "residency",
       "cluster place", "audit residency"}},
     {"messaging",
      "Pub/sub, the message bus, stream rules and RPC",
-     {"publish",    "subscribe", "messages",          "messages grow", "messages join", "send",
-      "receive",    "queue",     "queue new",         "queue rm",      "queue retry",   "stream",
-      "stream new", "stream rm", "rule apply",        "rule list",     "rule show",     "rule rm",
-      "rule test",  "functions", "functions openapi", "call",          "call many"}},
-    {"earning",
-     "Earning with idle capacity",
-     {"earn", "earn add", "earn rm", "earn set", "earn plan", "earn move", "earn alerts",
-      "earn report", "earn export", "earn off"}},
-    {"client",
-     "Contexts and this program",
-     {"context ls", "context show", "context use", "context create", "context rm", "completion",
-      "manual"}},
+     {"publish", "subscribe", "messages", "messages *", "send", "receive", "queue", "queue *",
+      "stream", "stream *", "rule *", "functions", "functions openapi", "call", "call many"}},
+    {"earning", "Earning with idle capacity", {"earn", "earn *"}},
+    {"client", "Contexts and this program", {"context *", "completion", "manual"}},
 };
 const size_t verb_groups_n = sizeof(verb_groups) / sizeof(*verb_groups);
 
+static bool is_listed_as(const struct verb *verb, const char *name)
+{
+    size_t len = strcspn(name, "*");
+
+    if (!name[len])
+        return strcmp(verb->name, name) == 0;
+    return strncmp(verb->name, name, len) == 0 && !group_is_internal(verb);
+}
+
+/* *at counts the pairs of a name of the group and a command. */
 const struct verb *group_next(const struct verb_group *group, size_t *at)
 {
-    const struct verb *verb = NULL;
+    size_t count = kith_verb_count();
 
-    while (!verb && *at < GROUP_VERBS_MAX && group->names[*at])
-        verb = kith_verb_named(group->names[(*at)++]);
-    return verb;
+    while (*at < GROUP_VERBS_MAX * count && group->names[*at / count]) {
+        const char *name = group->names[*at / count];
+        const struct verb *verb = kith_verb_at((*at)++ % count);
+
+        if (is_listed_as(verb, name))
+            return verb;
+    }
+    return NULL;
 }
 
 bool group_is_internal(const struct verb *verb)

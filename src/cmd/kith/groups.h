@@ -8,7 +8,8 @@
 struct verb_group {
     const char *topic; /* for `kith help`; no command has this name */
     const char *title;
-    const char *names[GROUP_VERBS_MAX]; /* of commands, in order */
+    /* Commands, in order. "NOUN *" stands for its subcommands, in the order of their table. */
+    const char *names[GROUP_VERBS_MAX];
 };
 
 /* Every command but the internal ones is in exactly one of these. */
