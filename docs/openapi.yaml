@@ -763,7 +763,7 @@ paths:
     parameters:
     - name: command
       in: path
-      description: The ID of the object.
+      description: The ID of the command.
       schema: {type: string}
       required: true
     get:
@@ -892,7 +892,7 @@ paths:
     parameters:
     - name: conflict
       in: path
-      description: The ID of the object.
+      description: The ID of the conflict.
       schema: {type: string}
       required: true
     post:
@@ -1025,7 +1025,7 @@ paths:
     parameters:
     - name: flag
       in: path
-      description: The name of the service.
+      description: The name of the flag.
       schema: {type: string}
       required: true
     get:
@@ -1061,7 +1061,7 @@ paths:
     parameters:
     - name: flag
       in: path
-      description: The name of the service.
+      description: The name of the flag.
       schema: {type: string}
       required: true
     post:
@@ -1094,7 +1094,7 @@ paths:
     parameters:
     - name: flag
       in: path
-      description: The name of the service.
+      description: The name of the flag.
       schema: {type: string}
       required: true
     get:
@@ -1742,7 +1742,7 @@ paths:
     parameters:
     - name: instance
       in: path
-      description: The ID of the object.
+      description: The ID of the instance.
       schema: {type: string}
       required: true
     get:
@@ -1770,7 +1770,7 @@ paths:
     parameters:
     - name: instance
       in: path
-      description: The ID of the object.
+      description: The ID of the instance.
       schema: {type: string}
       required: true
     post:
@@ -1793,7 +1793,7 @@ paths:
     parameters:
     - name: instance
       in: path
-      description: The ID of the object.
+      description: The ID of the instance.
       schema: {type: string}
       required: true
     get:
@@ -1862,6 +1862,7 @@ paths:
     parameters:
     - name: issuer
       in: path
+      description: The name of the issuer.
       schema: {type: string}
       required: true
     delete:
@@ -2377,7 +2378,7 @@ paths:
     parameters:
     - name: realm
       in: path
-      description: The name of the service.
+      description: The name of the realm.
       schema: {type: string}
       required: true
     get:
@@ -2460,7 +2461,7 @@ paths:
     parameters:
     - name: realm
       in: path
-      description: The name of the service.
+      description: The name of the realm.
       schema: {type: string}
       required: true
     post:
@@ -2559,7 +2560,7 @@ paths:
     parameters:
     - name: registration
       in: path
-      description: The name of the service.
+      description: The name of the registration.
       schema: {type: string}
       required: true
     put:
@@ -2605,7 +2606,7 @@ paths:
     parameters:
     - name: registration
       in: path
-      description: The name of the service.
+      description: The name of the registration.
       schema: {type: string}
       required: true
     put:
@@ -2963,7 +2964,7 @@ paths:
     parameters:
     - name: secret
       in: path
-      description: The name of the service.
+      description: The name of the secret.
       schema: {type: string}
       required: true
     delete:
@@ -3742,7 +3743,7 @@ paths:
     parameters:
     - name: silence
       in: path
-      description: The ID of the object.
+      description: The ID of the silence.
       schema: {type: string}
       required: true
     delete:
@@ -3787,7 +3788,7 @@ paths:
     parameters:
     - name: stack
       in: path
-      description: The name of the service.
+      description: The name of the stack.
       schema: {type: string}
       required: true
     get:
@@ -4136,7 +4137,7 @@ paths:
     parameters:
     - name: volume
       in: path
-      description: The name of the service.
+      description: The name of the volume.
       schema: {type: string}
       required: true
     get:
@@ -4219,7 +4220,7 @@ paths:
     parameters:
     - name: volume
       in: path
-      description: The name of the service.
+      description: The name of the volume.
       schema: {type: string}
       required: true
     post:
@@ -4247,7 +4248,7 @@ paths:
     parameters:
     - name: volume
       in: path
-      description: The name of the service.
+      description: The name of the volume.
       schema: {type: string}
       required: true
     post:
@@ -4276,7 +4277,7 @@ paths:
     parameters:
     - name: volume
       in: path
-      description: The name of the service.
+      description: The name of the volume.
       schema: {type: string}
       required: true
     post:
@@ -4304,7 +4305,7 @@ paths:
     parameters:
     - name: volume
       in: path
-      description: The name of the service.
+      description: The name of the volume.
       schema: {type: string}
       required: true
     get:
@@ -4342,12 +4343,12 @@ paths:
     parameters:
     - name: volume
       in: path
-      description: The name of the service.
+      description: The name of the volume.
       schema: {type: string}
       required: true
     - name: snapshot
       in: path
-      description: The ID of the object.
+      description: The ID of the snapshot.
       schema: {type: string}
       required: true
     delete:
@@ -4370,12 +4371,12 @@ paths:
     parameters:
     - name: volume
       in: path
-      description: The name of the service.
+      description: The name of the volume.
       schema: {type: string}
       required: true
     - name: snapshot
       in: path
-      description: The ID of the object.
+      description: The ID of the snapshot.
       schema: {type: string}
       required: true
     post:
@@ -5010,6 +5011,8 @@ components:
         withdrawn_trials: {type: integer, description: One bit for each canary that no longer gets requests.}
         does_well: {type: boolean, description: 'Its canary has had enough requests to be evaluated, and did no worse than the other instances.'}
         bad_version: {type: string, description: 'The version being rolled out, if its requests fail much more often than those of the previous version.'}
+        load: {type: integer, description: 'With autoscaling by requests or latency: the load from that host, in thousandths of a fully busy instance.'}
+        load_ceiling: {type: integer, description: 'The most that the load from all hosts can be, judged by the requests of that host, or 0 if unknown.'}
         bad_requests: {type: integer, description: The number of recent requests to that version.}
         bad_errors: {type: integer, description: The number of those requests that failed.}
       required: [service, address]

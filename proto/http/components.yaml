@@ -458,6 +458,8 @@ components:
         withdrawn_trials: {type: integer, description: One bit for each canary that no longer gets requests.}
         does_well: {type: boolean, description: 'Its canary has had enough requests to be evaluated, and did no worse than the other instances.'}
         bad_version: {type: string, description: 'The version being rolled out, if its requests fail much more often than those of the previous version.'}
+        load: {type: integer, description: 'With autoscaling by requests or latency: the load from that host, in thousandths of a fully busy instance.'}
+        load_ceiling: {type: integer, description: 'The most that the load from all hosts can be, judged by the requests of that host, or 0 if unknown.'}
         bad_requests: {type: integer, description: The number of recent requests to that version.}
         bad_errors: {type: integer, description: The number of those requests that failed.}
       required: [service, address]
