@@ -9,7 +9,7 @@ SKIPPED = 77
 # Layer of each directory under src/. An include goes only to a lower one.
 LAYERS = {
     "base": 1,
-    "wire": 2, "graph": 2, "balance": 2, "metrics/store": 2, "calendar": 2,
+    "wire": 2, "graph": 2, "balance": 2, "metrics/store": 2, "calendar": 2, "bus/wire": 2,
     "pki": 3, "auth": 3, "audit": 3, "state": 3, "metrics/forecast": 3, "bus/rules": 3, "flags": 3, "jsonschema": 3,
     "network": 3,
     "gossip": 4, "control": 4, "mesh": 4, "bus/rpc": 4, "earn": 4,
@@ -17,7 +17,7 @@ LAYERS = {
     "peer": 6, "runtime": 6, "compose": 6, "oidc": 6,
     "daemon": 7, "sim": 7, "client": 7, "profiler": 7,
     "http": 8, "api/dns": 8, "runner": 8, "image": 8, "backup": 8, "remote": 8,
-    "api/consul": 9, "api/v1": 9, "api/ui": 9,
+    "api/consul": 9, "api/v1": 9, "api/ui": 9, "earn/daemon": 9,
     "cmd": 10,
 }
 
@@ -28,7 +28,7 @@ SAME_LAYER = {"auth": {"pki"}, "audit": {"pki"}, "store": {"os"}}
 PART_OF = {
     "api/model": "http",
     "bus/nats": "cmd", "bus/queues": "cmd", "bus/replicator": "cmd", "bus/server": "cmd",
-    "bus/rpc/daemon": "cmd", "bus/rules/daemon": "cmd",
+    "bus/rpc/daemon": "cmd", "bus/rules/daemon": "cmd", "bus/topics": "cmd",
 }
 
 # Directories within a directory, lowest first: an include goes only to an earlier one. Files next to them are above all.
@@ -40,7 +40,7 @@ PARTS = {
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.
 PURE = {"base", "wire", "bus/rules", "flags", "pki", "auth", "audit", "graph", "balance", "metrics/store", "calendar",
-        "mesh", "network", "earn", "state", "gossip", "control", "peer"}
+        "bus/wire", "mesh", "network", "earn", "state", "gossip", "control", "peer"}
 
 
 def directory_of(path):

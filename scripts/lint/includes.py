@@ -21,6 +21,7 @@ LIBRARIES = {
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
     "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium", "zstd"},
     "backup": {"jansson", "sodium"}, "remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
+    "earn/daemon": {"curl", "jansson", "sodium"},
     "cmd": {"czmq", "zmq", "sodium", "gnutls", "lmdb", "libfyaml", "jansson", "curl", "systemd"},
 }
 # Folders that a layer below would allow, and the design does not: the machine never reads the store.

@@ -10,6 +10,7 @@ kith_view = static_library(
         'bridge_fields.c',
         'chart.c',
         'column.c',
+        'diagnostics.c',
         'flag_fields.c',
         'flag_outcome.c',
         'graph_fields.c',

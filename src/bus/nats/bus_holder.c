@@ -1,6 +1,6 @@
-#include "cmd/kith-bus/bus_holder.h"
+#include "bus/nats/bus_holder.h"
 
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 #include "cmd/kith/ask.h"
 #include "jsonschema/json_exact.h"
 #include "wire/gen/holder.h"

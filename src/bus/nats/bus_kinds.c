@@ -1,5 +1,5 @@
 /* Which kind of stream one is. */
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Requests to JetStream, and messages that streams are to keep. */
+#include "bus/nats/bus_link.h"
 #include "bus/server/bus_growing.h"
-#include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 
 #include <sodium.h>
@@ -9,6 +9,7 @@
 
 #define ATTEMPT_US (2 * KITH_SEC)
 #define LONG_US    (10 * KITH_SEC) /* after which who waits for ever looks for another server */
+#define PAGE       256             /* streams of one answer */
 #define REFUSED    400
 #define NO_PEERS                                                                                   \
     10005 /* of JetStream's errors: servers that have just started do not know each other yet */
@@ -170,6 +171,25 @@ int bus_do(struct bus_link *b, const char *what, const char *name, json_t *body)
     return done ? KITH_DONE : KITH_FAILED;
 }
 
+json_t *bus_list_streams(struct bus_link *b)
+{
+    json_t *all = json_array();
+
+    for (size_t n = PAGE; n == PAGE;) {
+        json_t *page = bus_ask(b, "STREAM.LIST",
+                               json_pack("{s:I}", "offset", (json_int_t)json_array_size(all)));
+
+        if (!page) {
+            json_decref(all);
+            return NULL;
+        }
+        n = json_array_size(json_object_get(page, "streams"));
+        json_array_extend(all, json_object_get(page, "streams"));
+        json_decref(page);
+    }
+    return all;
+}
+
 int bus_announce(struct bus_link *b, enum bus_change_kind kind)
 {
     struct bus_change request = {.kind = kind, .name = bytes_str(kith_word(b->k, 0))};
@@ -307,20 +327,6 @@ static struct bytes from_base64(const json_t *text, struct arena *mem)
                                   sodium_base64_VARIANT_ORIGINAL))
         return (struct bytes){0};
     return bytes_of(ret, size);
-}
-
-void bus_headers_copy(struct buf *out, struct bytes lines)
-{
-    while (lines.len) {
-        const uint8_t *end = memchr(lines.data, '\n', lines.len);
-        size_t len = end ? (size_t)(end - lines.data) + 1 : lines.len;
-        struct bytes line = bytes_of(lines.data, len);
-
-        if (end && !bytes_starts(line, bytes_str("Nats-")) &&
-            !bytes_starts(line, bytes_str("Dead-")) && !bytes_starts(line, bytes_str("Later-")))
-            buf_append(out, line.data, line.len);
-        lines = bytes_of(lines.data + len, lines.len - len);
-    }
 }
 
 void bus_trace_write(struct buf *headers, struct traceparent trace)

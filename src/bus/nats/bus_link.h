@@ -1,34 +1,20 @@
-#ifndef KITH_CMD_BUS_VERBS_H
-#define KITH_CMD_BUS_VERBS_H
+#ifndef KITH_BUS_LINK_H
+#define KITH_BUS_LINK_H
 /*
- * Shared by the files of `kith-bus`, which is `kith` with a client of the message bus. `kith` hands the bus commands
- * over to it (cmd/kith/bus.c), so that all other commands start without loading the encryption library.
+ * A connection to the message bus, and the JetStream requests that the commands and services of `kith-bus` share.
  *
  * A queue is a stream whose messages are removed once they are acknowledged, with one consumer, BUS_WORKERS, that all
  * workers share. Functions return the exit status, and have reported any error.
  */
 #include "base/traceparent.h"
+#include "bus/nats/bus_holder.h"
 #include "bus/nats/nats.h"
-#include "cmd/kith-bus/bus_holder.h"
+#include "bus/wire/bus_names.h"
 #include "cmd/kith/kith.h"
 #include "control/bus/bus_service.h" /* BUS_ADVISORIES */
 #include "wire/gen/audit.h"
 
 #include <jansson.h>
-
-#define BUS_WORKERS "workers"
-#define BUS_DEAD    "DEAD" /* the stream of dead letters: dead.STREAM.CONSUMER.SUBJECT */
-
-#define BUS_DEAD_ADVISORY "$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES." /* STREAM.CONSUMER follow */
-
-#define BUS_TOPICS "kith-topics" /* the service that joins topics with subjects */
-#define BUS_LATER  "KITH-LATER"  /* the stream of messages that come later: later.SUBJECT */
-
-#define BUS_PARKED "kith-grow" /* before the only subject of a stream that is being saved to grow */
-#define BUS_CLOSED "_CLOSED."  /* before each subject of a queue that takes no messages for now */
-
-/* Behind QUEUE@CLUSTER: the copy of a queue that this cluster stands by for. */
-#define BUS_STANDBY "_standby"
 
 struct bus_link {
     struct kith *k;
@@ -142,21 +128,10 @@ int bus_drop_root(const char *service);
 /* How many dead ones a queue has. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
 uint64_t bus_dead_count_of(struct bus_link *b, const char *subjects); /* in BUS_DEAD */
-bool bus_is_queue(const json_t *info); /* by what JetStream says of a stream */
-bool bus_is_own(const char *stream);   /* one that Kith itself needs */
-int bus_show_stream(struct bus_link *b, const char *name, bool queue);
+bool bus_is_queue(const json_t *info);                /* by what JetStream says of a stream */
+bool bus_is_own(const char *stream);                  /* one that Kith itself needs */
 int bus_check_name(struct kith *k, const char *name); /* of a stream or queue; KITH_USAGE: said */
 
-/* A queue with priorities has a consumer for each: BUS_WORKERS and bus_rank_end(rank), 0 the highest. */
-#define BUS_RANKS 3
-const char *bus_rank_end(size_t rank);
-const char *bus_rank_priority(size_t rank);
-json_t *bus_ranked_subjects(const char *queue);
-bool bus_priority_known(const char *text);
-bool bus_has_priorities(const json_t *info); /* by what JetStream says of a stream */
-
-/* Appends headers that are the message's own: without those of servers, and of a former death. */
-void bus_headers_copy(struct buf *out, struct bytes lines);
 /* Appends the header that passes a trace on, if there is one; and the trace that a message is a part of. */
 void bus_trace_write(struct buf *headers, struct traceparent trace);
 struct traceparent bus_trace_read(const struct nats_frame *f);
@@ -181,31 +156,19 @@ struct function_book;
 /* What the peer says of services, and what answers on the bus beside these; `b` NULL: the former alone. */
 void bus_learn_functions(struct kith *k, struct bus_link *b, struct function_book *ret);
 
-/* The verbs. */
+/* The commands and services that src/bus implements. */
 int bus_functions(struct kith *k);
 int bus_functions_openapi(struct kith *k);
 int bus_function_serve(struct kith *k); /* what runs the programs of `run: {function: ...}` */
 int bus_call(struct kith *k);
 int bus_call_many(struct kith *k);
-int bus_streams(struct kith *k);
-int bus_stream_new(struct kith *k);
-int bus_queues(struct kith *k);
-int bus_queue_new(struct kith *k);
-int bus_remove(struct kith *k);
-int bus_send(struct kith *k);
-int bus_receive(struct kith *k);
 int bus_queue_retry(struct kith *k);
 int bus_grow(struct kith *k);
 int bus_watch(struct kith *k); /* what the service kith-nats runs */
-int bus_export(struct kith *k);
 int bus_topics_join(struct kith *k);
 int bus_topics_pass(struct kith *k);  /* what the service BUS_TOPICS runs */
 int bus_shovel_serve(struct kith *k); /* what the service kith-bridge runs */
 int bus_serve(struct kith *k);        /* what the service kith-bus runs */
-int bus_rule_apply(struct kith *k);
-int bus_rule_list(struct kith *k);
-int bus_rule_show(struct kith *k);
-int bus_rule_remove(struct kith *k);
 int bus_rule_test(struct kith *k);
 int bus_rule_do(struct kith *k);    /* what the service kith-do runs */
 int bus_rule_serve(struct kith *k); /* what the service kith-rules runs */

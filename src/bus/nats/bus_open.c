@@ -1,5 +1,5 @@
 /* The way to the message bus: who one is there, and at which of its servers. */
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 #include "cmd/kith/ask.h"
 #include "os/file.h"
 #include "pki/keys.h"

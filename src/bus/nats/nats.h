@@ -9,7 +9,7 @@
  */
 #include "base/buf.h"
 #include "base/time.h"
-#include "bus/nats/nats_frame.h"
+#include "bus/wire/nats_frame.h"
 
 #include <poll.h>
 
@@ -42,11 +42,6 @@ static inline bool nats_copies_agree(const struct nats_server *s)
 {
     return !s->clustered || s->version >= 2010;
 }
-
-struct nats_message { /* headers: lines of "Name: value\r\n", or empty */
-    struct bytes subject, reply, headers, payload;
-    bool call; /* for nats_post(): the subject is a function, see nats_inbox.h */
-};
 
 /* A subject of this connection's own, for what nats_next() is to get; and the answer to what came there. */
 const char *nats_chunks(const struct nats *n);

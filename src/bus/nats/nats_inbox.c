@@ -1,6 +1,6 @@
 #include "bus/nats/nats_inbox.h"
 
-#include "bus/nats/nats_frame.h"
+#include "bus/wire/nats_frame.h"
 
 #include <sodium.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
  * Delayed messages: a part of the service kith-bus, with its own connection. The caller sets `link`; all other fields
  * may be zero.
  */
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 
 #define LATER_PULL   64
 #define LATER_PLACES 256

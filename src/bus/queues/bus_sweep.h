@@ -12,7 +12,7 @@
  * report it again. A message that is still there at the next sweep, below its consumer's floor, is dead, and this
  * module writes its advisory.
  */
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 
 #define SWEEP_EVERY (10 * KITH_SEC)
 

@@ -20,7 +20,7 @@
  *
  * A function that returns false has found the bus not ready, or has reported the reason. It is called again later.
  */
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 #include "wire/gen/parcel.h"
 
 #define SHOVEL_BEAT    (5 * KITH_SEC) /* each end of a lane says something so often */

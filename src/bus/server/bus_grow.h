@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_BUS_GROW_H
 #define KITH_CMD_BUS_GROW_H
 /* Shared by the parts of `kith messages grow`; bus_grow.c has its steps. The first argument is the directory. */
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 
 #define GROW_CHUNK    262144          /* bytes of a snapshot at once */
 #define GROW_WAIT_US  (60 * KITH_SEC) /* for the servers' next word on a snapshot */

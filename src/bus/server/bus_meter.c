@@ -1,8 +1,8 @@
 #include "bus/server/bus_meter.h"
 
+#include "bus/nats/bus_link.h"
 #include "bus/nats/nats_socket.h"
 #include "bus/server/bus_metrics.h"
-#include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "control/bus/bus_service.h"
 #include "control/catalog/bus.h"

@@ -1,7 +1,7 @@
 #include "bus/server/bus_metrics.h"
 
 #include "base/subject.h"
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 #include "control/catalog/bus_series.h"
 #include "wire/wire_metric.h"
 

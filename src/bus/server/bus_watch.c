@@ -14,9 +14,9 @@
  * A second process measures the server (bus_meter.h), so that waiting for figures never delays the watch.
  */
 #include "base/default_ports.h"
+#include "bus/nats/bus_link.h"
 #include "bus/nats/nats_socket.h"
 #include "bus/server/bus_meter.h"
-#include "cmd/kith-bus/bus_verbs.h"
 #include "control/bus/bus_service.h"
 
 #include <dirent.h>

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/own_user.h"
 #include "base/subject.h"
-#include "cmd/kith-bus/bus_verbs.h"
+#include "bus/nats/bus_link.h"
 #include "cmd/kith/ask.h"
 
 #include <grp.h>

@@ -1,4 +1,4 @@
-#include "bus/nats/nats_frame.h"
+#include "bus/wire/nats_frame.h"
 
 #include <string.h>
 
@@ -214,5 +214,9 @@ bool nats_frame_refuses_publish(const struct nats_frame *f)
 {
     static const char text[] = "Permissions Violation for Publish";
 
-    return f->text.len && memmem(f->text.data, f->text.len, text, sizeof(text) - 1);
+    for (size_t i = 0; i < f->text.len; i++) {
+        if (bytes_starts(bytes_of(f->text.data + i, f->text.len - i), bytes_str(text)))
+            return true;
+    }
+    return false;
 }

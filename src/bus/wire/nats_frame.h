@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_NATS_FRAME_H
-#define KITH_CMD_NATS_FRAME_H
+#ifndef KITH_BUS_NATS_FRAME_H
+#define KITH_BUS_NATS_FRAME_H
 /*
  * Parses what a NATS server sends to a client. The protocol consists of lines of words, some of which are followed by a
  * payload (docs.nats.io, "Client protocol"). Declared sizes are bounded, so that a wrong size costs no memory.
@@ -16,6 +16,12 @@ struct nats_frame { /* points into what was read */
     struct bytes text;           /* NATS_INFO: JSON; NATS_ERROR: why, without its quotes */
     struct bytes subject, reply; /* of a message */
     struct bytes headers, payload;
+};
+
+/* A message that a client publishes. */
+struct nats_message { /* headers: lines of "Name: value\r\n", or empty */
+    struct bytes subject, reply, headers, payload;
+    bool call; /* for nats_post(): the subject is a function, see nats_inbox.h */
 };
 
 enum { NATS_MORE = 1, NATS_BAD = 2 };

@@ -1,6 +1,7 @@
 /* `kith rule`: which rules there are, and changing them while they run. */
 #include "base/subject.h"
 #include "bus/rules/daemon/bus_rule.h"
+#include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/files.h"
 #include "cmd/kith/object.h"

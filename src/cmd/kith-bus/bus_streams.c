@@ -7,8 +7,7 @@
 #include <string.h>
 
 #define NAME_MAX_BYTES   64
-#define ABROAD_MAX_BYTES 96  /* of NAME@CLUSTER */
-#define PAGE             256 /* streams of one answer */
+#define ABROAD_MAX_BYTES 96 /* of NAME@CLUSTER */
 #define NS_OF_MS         INT64_C(1000000)
 
 static json_int_t number_in(const json_t *object, const char *name)
@@ -186,25 +185,6 @@ int bus_show_stream(struct bus_link *b, const char *name, bool queue)
 }
 
 /* ---- all ---- */
-
-json_t *bus_list_streams(struct bus_link *b)
-{
-    json_t *all = json_array();
-
-    for (size_t n = PAGE; n == PAGE;) {
-        json_t *page = bus_ask(b, "STREAM.LIST",
-                               json_pack("{s:I}", "offset", (json_int_t)json_array_size(all)));
-
-        if (!page) {
-            json_decref(all);
-            return NULL;
-        }
-        n = json_array_size(json_object_get(page, "streams"));
-        json_array_extend(all, json_object_get(page, "streams"));
-        json_decref(page);
-    }
-    return all;
-}
 
 static int add_rows(struct bus_link *b, json_t *rows, const json_t *streams, bool queues)
 {

@@ -1,11 +1,11 @@
 /* The verbs of `kith earn` that only look. */
-#include "cmd/kith-earn/earn_serve.h"
+#include "cmd/kith-earn/earn_verbs.h"
 
 #include "base/mem.h"
 #include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith-earn/earn_settings.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
+#include "earn/daemon/earn_settings.h"
 #include "view/column.h"
 #include "view/safe.h"
 

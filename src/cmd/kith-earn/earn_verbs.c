@@ -1,17 +1,14 @@
 /* The program `kith-earn`: which function does which verb, and the verbs that change something. */
-#include "cmd/kith-earn/earn_serve.h"
+#include "cmd/kith-earn/earn_verbs.h"
 
-#include "cmd/kith-earn/earn_settings.h"
 #include "cmd/kith/ask.h"
+#include "earn/daemon/earn_settings.h"
 #include "earn/raw_json.h"
 #include "spec/units.h"
 #include "view/rfc3339.h"
 
 #include <limits.h>
-#include <pthread.h>
 #include <pwd.h>
-#include <signal.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -20,33 +17,6 @@
 #define TRIES        5 /* to write the settings, while others do */
 #define LOOK_US      100000
 #define FIRST_POLL_S 8 /* beyond an account's deadline: for the service to start */
-
-static atomic_bool ending;
-
-bool earn_ends(void)
-{
-    return ending;
-}
-
-bool terms_get(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *ret_index)
-{
-    struct buf text = {0};
-    char why[REMARK_SIZE] = "it is not valid JSON";
-    int r = key_get(a, "settings", &text, ret_index);
-    json_t *settings = r == KEY_ABSENT ? json_object()
-                       : r             ? NULL
-                                       : json_loads(buf_cstr(&text), 0, NULL);
-    bool read = settings && settings_read(ret, settings, why);
-
-    if (!read && r != KEY_FAILED)
-        text_keep_printf(a->why, REMARK_SIZE, "the key kith/earn/settings is wrong: %s", why);
-    if (ret_json)
-        *ret_json = settings;
-    else
-        json_decref(settings);
-    buf_deinit(&text);
-    return read;
-}
 
 /* ---- settings ---- */
 
@@ -402,30 +372,10 @@ static int move(struct kith *k, struct api *a)
 
 /* ---- the service ---- */
 
-static void on_signal(int number)
-{
-    (void)number;
-    ending = true;
-}
-
-static void *poll_accounts(void *place)
-{
-    poller_run(place);
-    return NULL;
-}
-
 static int serve(struct kith *k, struct api *a)
 {
-    pthread_t poller;
-
     (void)k;
-    signal(SIGTERM, on_signal);
-    signal(SIGINT, on_signal);
-    if (pthread_create(&poller, NULL, poll_accounts, (void *)a->place) != 0)
-        return kith_failed("cannot start a thread");
-    decider_run(a->place);
-    pthread_join(poller, NULL);
-    return KITH_DONE;
+    return earn_serve(a->place);
 }
 
 /* An instance's folder lies in the data folder of its daemon, as the socket does unless it is the usual one. */

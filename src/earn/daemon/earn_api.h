@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_EARN_API_H
-#define KITH_CMD_EARN_API_H
+#ifndef KITH_EARN_DAEMON_API_H
+#define KITH_EARN_DAEMON_API_H
 /*
  * The HTTP API of this host's daemon, as kith-earn uses it. All of kith-earn's state is in the key-value store, below
  * EARN_KEYS, so it needs no file and no port, and any host can continue where another stopped:
@@ -14,9 +14,9 @@
  *
  * A client is used by one thread. Functions that fail leave the reason in `why`.
  */
-#include "cmd/kith-earn/earn_fetch.h"
-#include "cmd/kith/kith.h"
+#include "base/arena.h"
 #include "earn/cashbook.h"
+#include "earn/daemon/earn_fetch.h"
 
 #include <jansson.h>
 
@@ -28,7 +28,7 @@
 
 struct api_place { /* in the memory of `kith` */
     const char *url, *token_file, *directory;
-    const char *token; /* in place of that file's (cmd/kith/login/login.h); NULL: none */
+    const char *token; /* in place of that file's; NULL: none */
     const char *host;  /* this one's name */
 };
 
@@ -38,8 +38,8 @@ struct api {
     char why[REMARK_SIZE];
 };
 
-/* An exit status; what is wrong has been said. */
-int api_find(struct api_place *ret, struct kith *k);
+/* The first line of a file that holds a token or a URL. It is empty if the file cannot be read. */
+void api_read_line(struct buf *ret, const char *path);
 
 /* The status, or 0 where there is no answer. */
 long api_ask(struct api *a, const char *method, struct bytes body, const char *path, ...)

@@ -1,13 +1,14 @@
 /* On one host of the cluster: measures, proposes, moves, and writes what people see. Which host that is goes by
  * rendezvous hashing, so two may take it for their turn for a moment. The desk is written with cas, before each step
  * of a move: whoever loses that does nothing more. */
-#include "cmd/kith-earn/earn_serve.h"
+#include "earn/daemon/earn_serve.h"
 
 #include "base/mem.h"
-#include "cmd/kith/ask.h"
 #include "earn/raw_json.h"
+#include "os/clock.h"
 #include "os/file.h"
 #include "spec/encoding.h"
+#include "view/diagnostics.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -75,22 +76,23 @@ static void renew_rates(struct decider *d)
         *s = (struct rates_source){0};
         memcpy(s->name, d->terms.rates, sizeof(s->name));
     }
-    if (s->name[0] && ask_now() >= s->next_us) {
+    if (s->name[0] && clock_now_us() >= s->next_us) {
         const char *why = read_source(&text, s->name);
 
         encoding_make_plain(&text);
         if (!why && !rates_read(d->rates, d->terms.currency, buf_bytes(&text)))
             why = "it is not a JSON object";
         s->trouble[0] = 0;
-        s->next_us = s->name[0] == '/' ? 0 : ask_now() + (why ? RATES_AGAIN_US : RATES_EVERY_US);
+        s->next_us =
+            s->name[0] == '/' ? 0 : clock_now_us() + (why ? RATES_AGAIN_US : RATES_EVERY_US);
         if (why)
             text_keep_printf(s->trouble, REMARK_SIZE, "%s on %s: %s", s->name, d->api.place->host,
                              why);
-        if (!why || ask_now() - s->read_us > RATES_LAST_US)
+        if (!why || clock_now_us() - s->read_us > RATES_LAST_US)
             buf_reset(&s->text);
         if (!why) {
             buf_append(&s->text, text.data, text.len);
-            s->read_us = ask_now();
+            s->read_us = clock_now_us();
         }
     }
     buf_deinit(&text);
@@ -178,7 +180,7 @@ static void lend_room(struct decider *d)
         desk_open(&d->desk) || !pools_get(&d->api, &d->terms, d->pools, d->scene.sights) ||
         !room_is_wanted(&d->room, &d->api, &d->terms, d->pools))
         return;
-    room_loan_begin(loan, &d->room, &d->terms, d->pools, ask_wall_ms() / 1000);
+    room_loan_begin(loan, &d->room, &d->terms, d->pools, clock_wall_us() / KITH_SEC);
     if (!desk_put(d, /* fence= */ true))
         return;
     kith_tell("pools give way %s", loan->cause);
@@ -275,7 +277,7 @@ static bool decide(struct decider *d)
         !pools_get(&d->api, &d->terms, d->pools, d->scene.sights))
         return false;
     renew_rates(d);
-    d->scene.now_s = ask_wall_ms() / 1000;
+    d->scene.now_s = clock_wall_us() / KITH_SEC;
     bool settled = !r || (!r->given_up && !reallocation_is_open(r));
 
     if (settled)
@@ -313,8 +315,8 @@ void decider_run(const struct api_place *place)
     d->api.place = place;
     d->scene = (struct scene){.terms = &d->terms, .books = d->books};
     for (; !earn_ends(); usleep(TICK_US)) {
-        if (ask_now() >= look_us) {
-            look_us = ask_now() + LOOK_US;
+        if (clock_now_us() >= look_us) {
+            look_us = clock_now_us() + LOOK_US;
             look(d);
         }
         if (d->decides)

@@ -1,4 +1,4 @@
-#include "cmd/kith-earn/earn_fetch.h"
+#include "earn/daemon/earn_fetch.h"
 
 #include <sodium.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_EARN_FETCH_H
-#define KITH_CMD_EARN_FETCH_H
+#ifndef KITH_EARN_DAEMON_FETCH_H
+#define KITH_EARN_DAEMON_FETCH_H
 /*
  * One HTTP request of kith-earn through libcurl, with its whole response. It follows no redirect and uses no proxy, so
  * a secret goes only to the intended address.

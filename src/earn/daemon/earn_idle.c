@@ -1,7 +1,7 @@
 /* Linux shares a processor first between control groups or sessions (autogroups), and only then between their threads:
  * so all three are told. What a process starts afterwards inherits it. Sources: sched(7), ioprio_set(2), and
  * cgroup-v2.rst of the kernel's documentation. */
-#include "cmd/kith-earn/earn_serve.h"
+#include "earn/daemon/earn_serve.h"
 
 #include "os/file.h"
 #include "runtime/confine.h"

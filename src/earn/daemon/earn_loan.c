@@ -1,8 +1,8 @@
 /* Room for ordinary services: see earn_serve.h. */
-#include "cmd/kith-earn/earn_serve.h"
+#include "earn/daemon/earn_serve.h"
 
-#include "cmd/kith/ask.h"
 #include "earn/raw_json.h"
+#include "os/clock.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -102,20 +102,20 @@ static bool is_stopping(struct api *a, const char *pool)
 /* NULL: it has room now. Else the service, as it is. A pool that grew before it runs might get the room. */
 static json_t *wait_for_room(const struct room_watch *w, struct api *a, const char *pool)
 {
-    kith_time from_us = ask_now(), free_us = from_us;
+    kith_time from_us = clock_now_us(), free_us = from_us;
 
     for (;; usleep(LOOK_US)) {
         json_t *s =
             api_json_if(a, api_ask(a, "GET", (struct bytes){0}, "/api/v1/services/%s", w->wanting));
 
-        if (has_no_room(s) && ask_now() - from_us > PLACED_US)
+        if (has_no_room(s) && clock_now_us() - from_us > PLACED_US)
             return s;
         bool runs = number_in(s, "running") >= number_in(s, "count");
 
         json_decref(s);
-        if (ask_now() - from_us < STOP_US && is_stopping(a, pool))
-            free_us = ask_now();
-        if (runs || ask_now() - free_us > START_US || earn_ends())
+        if (clock_now_us() - from_us < STOP_US && is_stopping(a, pool))
+            free_us = clock_now_us();
+        if (runs || clock_now_us() - free_us > START_US || earn_ends())
             return NULL;
     }
 }

@@ -1,10 +1,11 @@
 /* Polls the accounts that fall to this host, all at once and each with its own deadline, and writes their books. */
-#include "cmd/kith-earn/earn_serve.h"
+#include "earn/daemon/earn_serve.h"
 
 #include "base/mem.h"
-#include "cmd/kith/ask.h"
 #include "earn/raw_json.h"
+#include "os/clock.h"
 #include "os/file.h"
+#include "view/diagnostics.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -122,12 +123,12 @@ static void send_next(struct poller *p, struct flight *f)
         buf_printf(&url, "%s%s", f->account.url, buf_cstr(&path));
     if (*key && !step->of_chain)
         buf_printf(&header, "%s%s", adapters[f->account.protocol]->scheme, key);
-    fetch_prepare(&f->fetch,
-                  &(struct fetch_request){
-                      .url = buf_cstr(&url),
-                      .authorization = header.len ? buf_cstr(&header) : NULL,
-                      .body = buf_bytes(&body),
-                      .within_us = f->began_us + f->account.deadline_s * KITH_SEC - ask_now()});
+    fetch_prepare(&f->fetch, &(struct fetch_request){
+                                 .url = buf_cstr(&url),
+                                 .authorization = header.len ? buf_cstr(&header) : NULL,
+                                 .body = buf_bytes(&body),
+                                 .within_us = f->began_us + f->account.deadline_s * KITH_SEC -
+                                              clock_now_us()});
     curl_multi_add_handle(p->multi, f->fetch.easy);
     buf_deinit(&path);
     buf_deinit(&body);
@@ -155,7 +156,7 @@ static bool is_counted_already(const struct poller *p, struct flight *f)
 
 static void land(struct poller *p, struct flight *f, bool read)
 {
-    int64_t now_s = ask_wall_ms() / 1000;
+    int64_t now_s = clock_wall_us() / KITH_SEC;
     curl_off_t retry_s = 0;
 
     if (read && !is_counted_already(p, f))
@@ -168,7 +169,7 @@ static void land(struct poller *p, struct flight *f, bool read)
         kith_tell("%s: %s", f->account.name, f->book.trouble);
     cashbook_schedule(&f->book, &f->account, retry_s, randombytes_random());
     text_keep(f->book.host, sizeof(f->book.host), bytes_str(p->api.place->host));
-    f->book.took_ms = (ask_now() - f->began_us) / KITH_MS;
+    f->book.took_ms = (clock_now_us() - f->began_us) / KITH_MS;
     f->landed = true;
 }
 
@@ -206,8 +207,8 @@ static void take_off(struct poller *p, const struct account *a, const struct cas
 
     f->account = *a;
     f->book = *book;
-    f->began_us = ask_now();
-    poll_begin(&f->poll, &f->account, ask_wall_ms() / 1000);
+    f->began_us = clock_now_us();
+    poll_begin(&f->poll, &f->account, clock_wall_us() / KITH_SEC);
     if (read_secret(p, f))
         send_next(p, f);
     else
@@ -307,13 +308,13 @@ static bool is_mine(const struct poller *p, const struct account *a, const json_
 
     json_decref(able);
     /* Of a new account each host knows first that it has the secret itself. */
-    return mine && (a->host[0] || all_said || ask_wall_ms() - a->id > ALL_SAY_MS);
+    return mine && (a->host[0] || all_said || clock_wall_us() / KITH_MS - a->id > ALL_SAY_MS);
 }
 
 static void start_what_is_due(struct poller *p, const struct pool_sight sights[PROTOCOLS])
 {
     json_t *hosts = api_hosts(&p->api), *secrets = key_directory(&p->api, "hosts");
-    struct scene s = {.terms = &p->terms, .now_s = ask_wall_ms() / 1000};
+    struct scene s = {.terms = &p->terms, .now_s = clock_wall_us() / KITH_SEC};
 
     memcpy(s.sights, sights, sizeof(s.sights));
     if (hosts && secrets && books_get(&p->api, &p->terms, p->books)) {
@@ -345,9 +346,9 @@ static void do_round(struct poller *p)
 
 static void keep_pools_idle(struct poller *p)
 {
-    if (ask_now() < p->idle_us)
+    if (clock_now_us() < p->idle_us)
         return;
-    p->idle_us = ask_now() + WAKE_MS * KITH_MS;
+    p->idle_us = clock_now_us() + WAKE_MS * KITH_MS;
     for (size_t i = 0; i < PROTOCOLS; i++) {
         const char *service = p->terms.pools[i].service;
 
@@ -378,8 +379,8 @@ void poller_run(const struct api_place *place)
     p->api.place = place;
     p->multi = curl_multi_init();
     while (!earn_ends()) {
-        if (ask_now() >= round_us) {
-            round_us = ask_now() + ROUND_US;
+        if (clock_now_us() >= round_us) {
+            round_us = clock_now_us() + ROUND_US;
             do_round(p);
         }
         keep_pools_idle(p);

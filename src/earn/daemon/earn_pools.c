@@ -1,8 +1,8 @@
 /* The services that run earning nodes: how they are found, and the commands that change them. */
-#include "cmd/kith-earn/earn_serve.h"
+#include "earn/daemon/earn_serve.h"
 
-#include "cmd/kith/ask.h"
 #include "earn/raw_json.h"
+#include "os/clock.h"
 #include "spec/service_file.h"
 #include "spec/service_write.h"
 
@@ -155,7 +155,7 @@ static enum step_state look_at(struct api *a, const struct pool_step *step, cons
 bool pool_change(struct api *a, const struct pool_step *step, const char *cause, int64_t patience_s,
                  const char *(*hindrance)(void *arg), void *arg)
 {
-    kith_time until_us = ask_now() + patience_s * KITH_SEC;
+    kith_time until_us = clock_now_us() + patience_s * KITH_SEC;
     char command[NAME_SIZE], problem[REMARK_SIZE] = "";
     enum step_state state;
 
@@ -170,7 +170,7 @@ bool pool_change(struct api *a, const struct pool_step *step, const char *cause,
 
         if (why)
             return SAY(a, "%s", why);
-        if (ask_now() > until_us)
+        if (clock_now_us() > until_us)
             return SAY(a, "it was not healthy within %" PRId64 " s%s%s", patience_s,
                        *problem ? ": " : "", problem);
         usleep(LOOK_US);

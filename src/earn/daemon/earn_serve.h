@@ -1,19 +1,20 @@
-#ifndef KITH_CMD_EARN_SERVE_H
-#define KITH_CMD_EARN_SERVE_H
+#ifndef KITH_EARN_DAEMON_SERVE_H
+#define KITH_EARN_DAEMON_SERVE_H
 /*
- * Shared by the files of `kith-earn`, which implements the commands of `kith earn` and is also the program of the
- * service kith-earn on every host. The service has two threads, which share only the key-value store (earn_api.h): one
- * polls the accounts assigned to this host, and one makes decisions, on one host of the cluster.
+ * The service kith-earn, which runs on every host. It has two threads, which share only the key-value store
+ * (earn_api.h): one polls the accounts assigned to this host, and one makes decisions, on one host of the cluster.
  */
-#include "cmd/kith-earn/earn_api.h"
+#include "earn/daemon/earn_api.h"
 #include "earn/notices.h"
 
 #define SNAPSHOT_PAGE  20
 #define SNAPSHOT_PAGES (BOOK_SNAPSHOTS / SNAPSHOT_PAGE + 1)
 #define WISH_LASTS_S   15
 
-/* ---- earn_verbs.c ---- */
+/* ---- earn_serve.c ---- */
 
+/* Runs the service until SIGTERM or SIGINT. Returns the exit status. */
+int earn_serve(const struct api_place *place);
 bool earn_ends(void); /* the service was told to */
 /* Reads the settings. False: a->why says why not. `ret_json` and `ret_index` may be NULL. */
 bool terms_get(struct api *a, struct terms *ret, json_t **ret_json, uint64_t *ret_index);
@@ -86,14 +87,5 @@ json_t *snapshot_json(const struct account *a, const struct cashbook *b);
 json_t *notice_json(const struct notice *n);
 json_t *reallocation_json(const struct reallocation *r);
 json_t *money_json(money m, unsigned scale);
-
-/* ---- earn_show.c: verbs ---- */
-
-int earn_show(struct kith *k, struct api *a);
-int earn_show_plan(struct kith *k, struct api *a);
-int earn_show_alerts(struct kith *k, struct api *a);
-int earn_report(struct kith *k, struct api *a);
-int earn_export(struct kith *k, struct api *a);
-int earn_show_rows(struct kith *k, json_t *rows, const char *const *columns); /* takes them over */
 
 #endif

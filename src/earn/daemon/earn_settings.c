@@ -1,4 +1,4 @@
-#include "cmd/kith-earn/earn_settings.h"
+#include "earn/daemon/earn_settings.h"
 
 #include "base/nearest.h"
 #include "base/time.h"

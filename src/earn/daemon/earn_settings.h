@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_EARN_SETTINGS_H
-#define KITH_CMD_EARN_SETTINGS_H
+#ifndef KITH_EARN_DAEMON_SETTINGS_H
+#define KITH_EARN_DAEMON_SETTINGS_H
 /*
  * The key kith/earn/settings: what people typed, as strings in a JSON object.
  *

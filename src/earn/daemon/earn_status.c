@@ -1,6 +1,6 @@
 /* What people and programs see of earning, as JSON. Amounts are strings with all their decimals; one that is not known
  * is null. */
-#include "cmd/kith-earn/earn_serve.h"
+#include "earn/daemon/earn_serve.h"
 
 #include "earn/month_forecast.h"
 #include "view/rfc3339.h"

@@ -4,9 +4,9 @@
  * What `kith call` and `kith call many` share: the connection, sending a call, and knowing when it is lost. A call
  * that is lost is sent again only if its function is pure or idempotent. Rules share what needs no `struct caller`.
  */
+#include "bus/nats/bus_link.h"
 #include "bus/rpc/call_watch.h"
 #include "bus/rpc/function_book.h"
-#include "cmd/kith-bus/bus_verbs.h"
 
 #define CALLER_GONE "the instance that handled it is gone; the call may have completed"
 #define CALLER_KEPT                                                                                \

@@ -4,10 +4,10 @@
  * Nats-Service-Error and -Code; $SRV.PING, INFO and STATS say what it is.
  */
 #include "base/mem.h"
+#include "bus/nats/bus_link.h"
 #include "bus/rpc/call_cache.h"
 #include "bus/rpc/daemon/bus_program.h"
 #include "bus/rpc/function_book.h"
-#include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "control/catalog/bus.h" /* BUS_ALIVE */
 #include "jsonschema/json_exact.h"

@@ -1,6 +1,6 @@
 /* `kith functions`: what can be called, by the files of services and by what answers on the message bus. */
+#include "bus/nats/bus_link.h"
 #include "bus/rpc/function_book.h"
-#include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "jsonschema/json_exact.h"

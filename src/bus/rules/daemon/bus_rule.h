@@ -7,9 +7,9 @@
  * and the position up to which it has acted is also stored in BUS_RULE_MARKS. The id of a result is derived from the
  * rule, the number of its last change, and the source messages.
  */
+#include "bus/nats/bus_link.h"
 #include "bus/rpc/function_book.h"
 #include "bus/rules/rule_run.h"
-#include "cmd/kith-bus/bus_verbs.h"
 #include "control/catalog/bus.h"
 #include "spec/rule_file.h"
 

@@ -1,5 +1,5 @@
 /* What a NATS server says, as its protocol's documentation has it, and what none would say. */
-#include "bus/nats/nats_frame.h"
+#include "bus/wire/nats_frame.h"
 
 #include "test.h"
 

@@ -1,0 +1,108 @@
+/* Finds the daemon's HTTP API and a token, from the command line and the environment. */
+#include "base/default_ports.h"
+#include "cmd/kith-earn/earn_verbs.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/login/login.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define USUAL_TOKEN "/var/lib/kith/http.token"
+
+/* The socket's path, or what else -a names; NULL: the usual socket. */
+static const char *peer_of(const struct kith *k)
+{
+    return k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
+}
+
+/* The service takes its own where it has one. People need more rights, and take the daemon's where they can. */
+static const char *token_file_of(struct kith *k, const char *directory)
+{
+    const char *peer = peer_of(k), *slash = peer ? strrchr(peer, '/') : NULL;
+    const char *own = arena_printf(&k->mem, "%s/kith.token", directory), *daemons = USUAL_TOKEN;
+    bool serves = strcmp(k->verb->name, "earn serve") == 0, elsewhere = peer && *peer && !slash;
+
+    if (slash && strcmp(peer, "/run/kith/kithd.sock") != 0)
+        daemons = arena_printf(&k->mem, "%.*s/http.token", (int)(slash - peer), peer);
+    if (elsewhere || (access(own, F_OK) == 0 && (serves || access(daemons, R_OK) != 0)))
+        return own;
+    return daemons;
+}
+
+/* A login is a person's, and ends: the service does not take one that it finds in its user's directory. */
+static const char *given_token(struct kith *k)
+{
+    const char *given = getenv("KITH_TOKEN"), *ret = NULL;
+    bool serves = strcmp(k->verb->name, "earn serve") == 0;
+    struct buf token = {0};
+
+    if ((!serves || (given && *given)) && login_read_token(k, &token))
+        ret = arena_str(&k->mem, buf_bytes(&token));
+    buf_deinit(&token);
+    return ret;
+}
+
+/* A daemon answers HTTP at its own address, unless it was told otherwise. */
+static int ask_url(struct api_place *ret, struct kith *k)
+{
+    const char *peer = peer_of(k);
+    int status;
+
+    if (peer && *peer && !strchr(peer, '/'))
+        return kith_failed("`kith earn` works on a host of the cluster, or with the address of "
+                           "its HTTP API in %s/kith.url and a token in kith.token next to it",
+                           ret->directory);
+    const struct info *info = ask(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
+    const struct member_list *all =
+        info ? ask(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status) : NULL;
+
+    ask_hang_up(k);
+    for (uint32_t i = 0; all && i < all->members_n; i++) {
+        const char *addr = arena_str(&k->mem, all->members[i].addr), *port = strrchr(addr, ':');
+
+        if (port && ulid_equal(&all->members[i].id, &info->id)) {
+            ret->url = arena_printf(&k->mem, "http://%.*s:" PORT_TEXT(PORT_HTTP_API),
+                                    (int)(port - addr), addr);
+            return KITH_DONE;
+        }
+    }
+    return all ? kith_failed("this host is not a member of a cluster yet") : status;
+}
+
+static int ask_host(struct api_place *ret, struct kith *k)
+{
+    struct api a = {.place = ret};
+    json_t *info = api_json_if(&a, api_ask(&a, "GET", (struct bytes){0}, "/api/v1/info"));
+    int status = KITH_DONE;
+
+    if (info)
+        ret->host = arena_str(&k->mem, bytes_str(text_in(info, "name")));
+    else if (a.fetch.status)
+        status = kith_failed("%s", a.why);
+    else
+        status = kith_failed("%s; if kithd has another --http, write that address into %s/kith.url",
+                             a.why, ret->directory);
+    json_decref(info);
+    fetch_deinit(&a.fetch);
+    return status;
+}
+
+int api_find(struct api_place *ret, struct kith *k)
+{
+    const char *directory = getenv("KITH_EARN_DIR");
+    struct buf url = {0};
+
+    *ret = (struct api_place){.directory = directory && *directory ? directory : EARN_DIRECTORY};
+    ret->token_file = token_file_of(k, ret->directory);
+    ret->token = given_token(k);
+    if (ret->token && strpbrk(ret->token, "\r\n"))
+        return kith_failed("the token is damaged: it must be one line");
+    api_read_line(&url, arena_printf(&k->mem, "%s/kith.url", ret->directory));
+    url.len -= url.len && url.data[url.len - 1] == '/';
+    ret->url = arena_str(&k->mem, buf_bytes(&url));
+    buf_deinit(&url);
+    int status = *ret->url ? KITH_DONE : ask_url(ret, k);
+
+    return status ? status : ask_host(ret, k);
+}

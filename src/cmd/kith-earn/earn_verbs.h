@@ -1,0 +1,16 @@
+#ifndef KITH_CMD_EARN_VERBS_H
+#define KITH_CMD_EARN_VERBS_H
+/* The commands of `kith earn`. Functions return the exit status, and have reported any error. */
+#include "cmd/kith/kith.h"
+#include "earn/daemon/earn_serve.h"
+
+int api_find(struct api_place *ret, struct kith *k);
+
+int earn_show(struct kith *k, struct api *a);
+int earn_show_plan(struct kith *k, struct api *a);
+int earn_show_alerts(struct kith *k, struct api *a);
+int earn_report(struct kith *k, struct api *a);
+int earn_export(struct kith *k, struct api *a);
+int earn_show_rows(struct kith *k, json_t *rows, const char *const *columns); /* takes them over */
+
+#endif

@@ -1,0 +1,1 @@
+unit_modules = ['bus_names', 'nats_frame']
