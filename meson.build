@@ -108,7 +108,7 @@ folders = [
     'wire', 'graph', 'balance', 'metrics/store', 'calendar', 'bus/wire',      # layer 2
     'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', 'network', # layer 3
     'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
-    'os', 'store', 'spec', 'view', 'query',                                   # layer 5
+    'os', 'store', 'spec', 'view', 'query', 'bus/replicator',                 # layer 5
     'peer', 'runtime', 'compose', 'oidc',                                     # layer 6
     'daemon', 'sim', 'client', 'profiler',                                    # layer 7
     'http', 'api/dns', 'remote',                                              # layer 8

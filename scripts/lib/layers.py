@@ -13,7 +13,7 @@ LAYERS = {
     "pki": 3, "auth": 3, "audit": 3, "state": 3, "metrics/forecast": 3, "bus/rules": 3, "flags": 3, "jsonschema": 3,
     "network": 3,
     "gossip": 4, "control": 4, "mesh": 4, "bus/rpc": 4, "earn": 4,
-    "os": 5, "store": 5, "spec": 5, "view": 5, "query": 5,
+    "os": 5, "store": 5, "spec": 5, "view": 5, "query": 5, "bus/replicator": 5,
     "peer": 6, "runtime": 6, "compose": 6, "oidc": 6,
     "daemon": 7, "sim": 7, "client": 7, "profiler": 7,
     "http": 8, "api/dns": 8, "runner": 8, "image": 8, "backup": 8, "remote": 8,
@@ -27,7 +27,7 @@ SAME_LAYER = {"auth": {"pki"}, "audit": {"pki"}, "store": {"os"}}
 # Directories that count as a part of another one, because each includes the other.
 PART_OF = {
     "api/model": "http",
-    "bus/nats": "cmd", "bus/queues": "cmd", "bus/replicator": "cmd", "bus/server": "cmd",
+    "bus/nats": "cmd", "bus/queues": "cmd", "bus/replicator/daemon": "cmd", "bus/server": "cmd",
     "bus/rpc/daemon": "cmd", "bus/rules/daemon": "cmd", "bus/topics": "cmd",
 }
 
@@ -40,7 +40,7 @@ PARTS = {
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.
 PURE = {"base", "wire", "bus/rules", "flags", "pki", "auth", "audit", "graph", "balance", "metrics/store", "calendar",
-        "bus/wire", "mesh", "network", "earn", "state", "gossip", "control", "peer"}
+        "bus/wire", "bus/replicator", "mesh", "network", "earn", "state", "gossip", "control", "peer"}
 
 
 def directory_of(path):

@@ -1,5 +1,7 @@
 #include "base/subject.h"
 
+#include <string.h>
+
 static bool char_ok(uint8_t ch)
 {
     return ch > ' ' && ch != 0x7f && ch != '"' && ch != '\\';
@@ -52,4 +54,26 @@ bool subject_is_stream(struct bytes name)
             return false;
     }
     return subject_ok(name);
+}
+
+static struct bytes next_word(struct bytes *rest)
+{
+    const uint8_t *dot = rest->len ? memchr(rest->data, '.', rest->len) : NULL;
+    struct bytes ret = bytes_of(rest->data, dot ? (size_t)(dot - rest->data) : rest->len);
+
+    *rest = bytes_of(rest->data + ret.len + (dot != NULL), rest->len - ret.len - (dot != NULL));
+    return ret;
+}
+
+bool subject_matches(struct bytes filter, struct bytes subject)
+{
+    while (filter.len && subject.len) {
+        struct bytes a = next_word(&filter), b = next_word(&subject);
+
+        if (bytes_equal_str(a, ">"))
+            return true;
+        if (!bytes_equal_str(a, "*") && !bytes_equal(a, b))
+            return false;
+    }
+    return !filter.len && !subject.len;
 }

@@ -11,6 +11,9 @@ bool subject_ok(struct bytes subject);
  * False: there is none, since # stands elsewhere or at the front, or a word has what subjects cannot have. */
 bool subject_of_pattern(struct buf *out, struct bytes pattern);
 
+/* Whether a filter matches a subject. Wildcards in the subject count as ordinary words. */
+bool subject_matches(struct bytes filter, struct bytes subject);
+
 /* One word, no wildcard, as names of streams are. */
 bool subject_is_stream(struct bytes name);
 

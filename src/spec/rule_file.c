@@ -412,7 +412,7 @@ static void check_circle(struct schema_context *c, const struct yaml_node *map,
         to[n++] = spec->text.routes[i].name;
     for (uint32_t i = 0; i < spec->from_n; i++) {
         for (uint32_t k = 0; k < n; k++) {
-            if (to[k].len && rule_subject_meets(spec->from[i], to[k]))
+            if (to[k].len && subject_matches(spec->from[i], to[k]))
                 spec_error(c->errors, map->at,
                            "the rule's output to " BYTES_FMT
                            " would loop back to it through from: " BYTES_FMT,

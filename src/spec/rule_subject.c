@@ -2,8 +2,6 @@
 
 #include "base/subject.h"
 
-#include <string.h>
-
 bool rule_subject_ok(struct bytes text)
 {
     uint8_t plain[256];
@@ -21,26 +19,4 @@ bool rule_subject_ok(struct bytes text)
         }
     }
     return n < sizeof(plain) && subject_ok(bytes_of(plain, n));
-}
-
-static struct bytes next_word(struct bytes *rest)
-{
-    const uint8_t *dot = rest->len ? memchr(rest->data, '.', rest->len) : NULL;
-    struct bytes ret = bytes_of(rest->data, dot ? (size_t)(dot - rest->data) : rest->len);
-
-    *rest = bytes_of(rest->data + ret.len + (dot != NULL), rest->len - ret.len - (dot != NULL));
-    return ret;
-}
-
-bool rule_subject_meets(struct bytes from, struct bytes to)
-{
-    while (from.len && to.len) {
-        struct bytes a = next_word(&from), b = next_word(&to);
-
-        if (bytes_equal_str(a, ">"))
-            return true;
-        if (!bytes_equal_str(a, "*") && !bytes_equal(a, b))
-            return false;
-    }
-    return !from.len && !to.len;
 }

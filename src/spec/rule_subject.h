@@ -5,7 +5,4 @@
 
 bool rule_subject_ok(struct bytes text);
 
-/* Whether what is sent there comes by such a subject. A word with {a field} is not taken for the one that it may be. */
-bool rule_subject_meets(struct bytes from, struct bytes to);
-
 #endif

@@ -166,9 +166,9 @@ int bus_queue_retry(struct kith *k);
 int bus_grow(struct kith *k);
 int bus_watch(struct kith *k); /* what the service kith-nats runs */
 int bus_topics_join(struct kith *k);
-int bus_topics_pass(struct kith *k);  /* what the service BUS_TOPICS runs */
-int bus_shovel_serve(struct kith *k); /* what the service kith-bridge runs */
-int bus_serve(struct kith *k);        /* what the service kith-bus runs */
+int bus_topics_pass(struct kith *k);      /* what the service BUS_TOPICS runs */
+int bus_replicator_serve(struct kith *k); /* what the service kith-bridge runs */
+int bus_serve(struct kith *k);            /* what the service kith-bus runs */
 int bus_rule_test(struct kith *k);
 int bus_rule_do(struct kith *k);    /* what the service kith-do runs */
 int bus_rule_serve(struct kith *k); /* what the service kith-rules runs */

@@ -1,40 +1,30 @@
-/* `kith messages bridge`: the loop of the service BUS_BRIDGE, and its lanes (bus_shovel.h). */
+/* The lanes of the replicator, and the dispatch of its events (replicator.h). */
 #include "base/mem.h"
-#include "bus/replicator/bus_shovel.h"
-#include "cmd/kith/ask.h"
-#include "control/catalog/bus.h"
+#include "bus/replicator/replicator_internal.h"
 #include "state/hash.h"
 #include "wire/text.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#define PLAN_US     (1 * KITH_SEC)
-#define UNHEARD_MAX 10u /* plans that were asked for in vain: the daemon is another one by now */
-#define IDLE_US     (20 * KITH_SEC) /* with nothing to do, after which the service removes itself */
-#define LANES_MAX   (2 * PARCEL_PLAN_LANES_MAX_ITEMS)
-#define REST_US     (4 * KITH_SEC)
-#define TAKE_MAX    64 /* parcels in a row, before the lanes have their turn */
-
-struct serving {
-    struct shovel shovel;
-    struct arena plan_mem;
-    struct parcel_plan plan; /* in plan_mem */
-    json_t *names;      /* of all streams, as the plan was asked for; NULL: none has come yet */
-    json_t *looked;     /* of shovel_tidy(), */
-    uint64_t looked_at; /* for the plan and names of this hash */
-    bool tidy;
-    kith_time plan_us, busy_us;
-    unsigned unheard;
-};
+#define PLAN_US        (1 * KITH_SEC)
+#define UNANSWERED_MAX 10u
+#define IDLE_US        (20 * KITH_SEC)
+#define LANES_MAX      (2 * PARCEL_PLAN_LANES_MAX_ITEMS)
+#define REST_US        (4 * KITH_SEC)
 
 /* ---- lanes ---- */
 
-struct lane *shovel_lane(struct shovel *s, enum parcel_lane kind, bool home, struct bytes bridge,
-                         struct bytes name, bool make)
+void lane_set_name(char ret[LANE_NAME_SIZE], struct bytes name)
 {
-    struct lane *l = s->lanes;
+    size_t len = 0;
+
+    for (; len < name.len && len < LANE_NAME_SIZE - 1; len++)
+        ret[len] = (char)name.data[len];
+    ret[len] = '\0';
+}
+
+struct lane *replicator_lane(struct replicator *r, enum parcel_lane kind, bool home,
+                             struct bytes bridge, struct bytes name, bool make)
+{
+    struct lane *l = r->lanes;
 
     while (l && !(l->kind == kind && l->home == home && bytes_equal_str(bridge, l->bridge) &&
                   bytes_equal_str(name, l->name)))
@@ -42,30 +32,31 @@ struct lane *shovel_lane(struct shovel *s, enum parcel_lane kind, bool home, str
     if (l || !make)
         return l;
     l = mem_alloc(sizeof(*l));
-    *l = (struct lane){.next = s->lanes, .kind = kind, .home = home, .heard_us = ask_now()};
-    snprintf(l->bridge, sizeof(l->bridge), BYTES_FMT, BYTES_ARG(bridge));
-    snprintf(l->name, sizeof(l->name), BYTES_FMT, BYTES_ARG(name));
+    *l = (struct lane){.next = r->lanes, .kind = kind, .home = home, .heard_us = replicator_now(r)};
+    lane_set_name(l->bridge, bridge);
+    lane_set_name(l->name, name);
     if (home || kind == PARCEL_LANE_HANDOVER)
-        snprintf(l->stream, sizeof(l->stream), "%s", l->name);
+        lane_set_name(l->stream, bytes_str(l->name));
     else
-        snprintf(l->stream, sizeof(l->stream), BYTES_FMT "@" BYTES_FMT "%s", BYTES_ARG(name),
-                 BYTES_ARG(bridge), kind == PARCEL_LANE_STANDBY ? BUS_STANDBY : "");
-    s->lanes = l;
+        lane_set_name(l->stream,
+                      bytes_str(arena_printf(&r->mem, "%s@%s%s", l->name, l->bridge,
+                                             kind == PARCEL_LANE_STANDBY ? BUS_STANDBY : "")));
+    r->lanes = l;
     return l;
 }
 
-static unsigned count_lanes(const struct shovel *s)
+static unsigned count_lanes(const struct replicator *r)
 {
     unsigned n = 0;
 
-    for (const struct lane *l = s->lanes; l; l = l->next)
+    for (const struct lane *l = r->lanes; l; l = l->next)
         n++;
     return n;
 }
 
-static void forget_lanes(struct shovel *s, bool all)
+static void forget_lanes(struct replicator *r, bool all)
 {
-    for (struct lane **at = &s->lanes, *l; (l = *at);) {
+    for (struct lane **at = &r->lanes, *l; (l = *at);) {
         if (!all && !l->over) {
             at = &l->next;
             continue;
@@ -81,132 +72,128 @@ static bool has_messages(const struct lane *l)
     return l->home == (l->kind == PARCEL_LANE_STREAM || l->kind == PARCEL_LANE_STANDBY);
 }
 
-static void carry(struct shovel *s, struct bytes bridge, const struct ulid *cluster,
+static void carry(struct replicator *r, struct bytes bridge, const struct ulid *cluster,
                   const struct bridge_parcel *parcel)
 {
     struct buf out = {0};
 
     bridge_parcel_encode(&out, parcel);
-    ask_tell(
-        s->k, WIRE_CARRY_PARCEL,
+    r->io.send_parcel(
+        r->io.context,
         &(struct carry_parcel){.bridge = bridge, .cluster = *cluster, .parcel = buf_bytes(&out)});
     buf_deinit(&out);
 }
 
-void shovel_post(struct shovel *s, const struct lane *l, struct bridge_parcel parcel)
+void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel parcel)
 {
     parcel.lane = l->kind;
     parcel.name = bytes_str(l->name);
     parcel.home = l->home;
-    carry(s, bytes_str(l->bridge), &l->cluster, &parcel);
+    carry(r, bytes_str(l->bridge), &l->cluster, &parcel);
 }
 
-void shovel_trouble(struct lane *l, const char *why)
+void replicator_log(struct replicator *r, const char *format, ...)
+{
+    struct buf line = {0};
+    va_list args;
+
+    va_start(args, format);
+    buf_vprintf(&line, format, args);
+    va_end(args);
+    r->io.log(r->io.context, buf_cstr(&line));
+    buf_deinit(&line);
+}
+
+void replicator_trouble(struct replicator *r, struct lane *l, const char *why)
 {
     uint64_t hash = why ? hash64(bytes_str(why)) : 0;
 
     if (hash != l->trouble)
-        kith_tell("%s: %s", l->stream, why ? why : "replication has resumed");
+        replicator_log(r, "%s: %s", l->stream, why ? why : "replication has resumed");
     l->trouble = hash;
 }
 
-/* Who has a copy keeps asking for it, and so hears when it is withdrawn. */
-static void ask_for_copy(struct shovel *s, struct lane *l)
+/* The cluster with a copy keeps asking for it, and so learns when the export is withdrawn. */
+static void ask_for_copy(struct replicator *r, struct lane *l)
 {
     struct stream_info is;
-    int r = shovel_info(s, l->stream, &is);
+    int status = replicator_info(r, l->stream, &is);
 
-    l->due_us = ask_now() + SHOVEL_BEAT;
-    l->over = r == BUS_NONE && !l->planned && ask_now() >= l->heard_us + SHOVEL_BEAT;
-    if (r == 0)
-        shovel_post(s, l, (struct bridge_parcel){0});
+    l->due_us = replicator_now(r) + HEARTBEAT_US;
+    l->over =
+        status == LOOKUP_ABSENT && !l->planned && replicator_now(r) >= l->heard_us + HEARTBEAT_US;
+    if (status == 0)
+        replicator_post(r, l, (struct bridge_parcel){0});
 }
 
 /* Returns when the next one is due. */
-static kith_time run_lanes(struct shovel *s)
+static kith_time run_lanes(struct replicator *r)
 {
     kith_time at_us = KITH_NEVER;
 
-    for (struct lane *l = s->lanes; l; l = l->next) {
-        uint64_t silences = s->silences;
+    for (struct lane *l = r->lanes; l; l = l->next) {
+        uint64_t timeouts = replicator_timeouts(r);
 
-        if (ask_now() < l->due_us || ask_now() < l->rest_us)
+        if (replicator_now(r) < l->due_us || replicator_now(r) < l->rest_us)
             ; /* not yet */
         else if (has_messages(l))
-            shovel_send(s, l);
+            replicator_send(r, l);
         else if (!l->home)
-            ask_for_copy(s, l);
+            ask_for_copy(r, l);
         else if (l->kind == PARCEL_LANE_QUEUE)
-            shovel_offer(s, l);
+            replicator_offer(r, l);
         else
-            shovel_take_over(s, l);
-        if (s->silences != silences)
-            l->rest_us = ask_now() + REST_US;
+            replicator_take_over(r, l);
+        if (replicator_timeouts(r) != timeouts)
+            l->rest_us = replicator_now(r) + REST_US;
         at_us = kith_time_min(at_us, l->due_us > l->rest_us ? l->due_us : l->rest_us);
-        arena_reset(&s->mem);
+        arena_reset(&r->mem);
     }
-    forget_lanes(s, /* all= */ false);
+    forget_lanes(r, /* all= */ false);
     return at_us;
 }
 
 /* ---- the plan ---- */
 
-static json_t *list_streams(struct shovel *s)
+/* Without a response the previous list stays. */
+static void list_streams(struct replicator *r)
 {
-    json_t *names = json_array();
+    struct stream_list list = {.known = true};
 
-    for (bool more = true; more;) {
-        struct bus_refusal refusal;
-        json_t *page =
-            shovel_try(s, "STREAM.NAMES", /* name= */ NULL,
-                       json_pack("{s:I}", "offset", (json_int_t)json_array_size(names)), &refusal);
-
-        if (!page) {
-            json_decref(names);
-            return NULL;
-        }
-        more =
-            json_array_extend(names, json_object_get(page, "streams")) == 0 &&
-            json_array_size(json_object_get(page, "streams")) &&
-            (json_int_t)json_array_size(names) < json_integer_value(json_object_get(page, "total"));
-        json_decref(page);
+    if (r->io.list_streams(r->io.context, &list.names, &list.n, &list.mem)) {
+        arena_deinit(&r->streams.mem);
+        r->streams = list;
+    } else {
+        arena_deinit(&list.mem);
     }
-    return names;
 }
 
-static void ask_for_plan(struct serving *v)
+static void ask_for_plan(struct replicator *r)
 {
-    struct shovel *s = &v->shovel;
-    struct bytes *list = arena_array(&s->mem, PLAN_PARCELS_NAMES_MAX_ITEMS, sizeof(*list));
+    struct bytes *list = arena_array(&r->mem, PLAN_PARCELS_NAMES_MAX_ITEMS, sizeof(*list));
     struct plan_parcels request = {.names = list};
-    json_t *names = list_streams(s);
-    const json_t *one;
-    size_t i;
 
-    v->plan_us = ask_now() + PLAN_US;
-    if (names) {
-        json_decref(v->names);
-        v->names = names;
-    }
-    json_array_foreach(v->names, i, one)
-    {
-        struct bytes name = bytes_of(json_string_value(one), json_string_length(one));
+    list_streams(r);
+    r->plan_us = replicator_now(r) + PLAN_US;
+    for (size_t i = 0; i < r->streams.n; i++) {
+        struct bytes name = r->streams.names[i];
 
         if (name.len <= PLAN_PARCELS_NAMES_MAX && wire_text_ok(name) &&
             request.names_n < PLAN_PARCELS_NAMES_MAX_ITEMS)
             list[request.names_n++] = name;
     }
-    ask_tell(s->k, WIRE_PLAN_PARCELS, &request);
-    v->unheard++;
+    r->io.request_plan(r->io.context, &request);
+    r->unanswered++;
+    arena_reset(&r->mem);
 }
 
-static void follow_plan(struct shovel *s, const struct parcel_plan *plan)
+static void follow_plan(struct replicator *r, const struct parcel_plan *plan)
 {
-    for (struct lane *l = s->lanes; l; l = l->next)
+    for (struct lane *l = r->lanes; l; l = l->next)
         l->over = l->over || l->planned;
     for (uint32_t i = 0; i < plan->lanes_n; i++) {
         const struct planned_lane *p = &plan->lanes[i];
-        struct lane *l = shovel_lane(s, p->lane, p->home, p->bridge, p->name, /* make= */ true);
+        struct lane *l = replicator_lane(r, p->lane, p->home, p->bridge, p->name, /* make= */ true);
         uint32_t k = 0;
 
         while (k < plan->bridges_n && !bytes_equal(plan->bridges[k].name, p->bridge))
@@ -215,170 +202,166 @@ static void follow_plan(struct shovel *s, const struct parcel_plan *plan)
         l->over = false;
         l->cluster = k < plan->bridges_n ? plan->bridges[k].cluster : (struct ulid){{0}};
         l->up = k < plan->bridges_n && plan->bridges[k].up;
-        snprintf(l->realm, sizeof(l->realm), BYTES_FMT, BYTES_ARG(p->realm));
+        lane_set_name(l->realm, p->realm);
     }
-    forget_lanes(s, /* all= */ false);
+    forget_lanes(r, /* all= */ false);
 }
 
-static void take_plan(struct serving *v, const struct parcel_plan *plan)
+/* The cleanup starts again when the plan or the list of streams has changed. */
+static void renew_tidying(struct replicator *r, struct bytes encoded_plan)
 {
-    struct buf all = {0};
+    struct tidying *t = &r->tidying;
+    struct buf names = {0};
+
+    for (size_t i = 0; i < r->streams.n; i++)
+        buf_printf(&names, BYTES_FMT " ", BYTES_ARG(r->streams.names[i]));
+    uint64_t hash = hash64_pair(encoded_plan, buf_bytes(&names));
+
+    if (hash != t->hash || t->n != r->streams.n) {
+        mem_free(t->due_us);
+        *t = (struct tidying){.hash = hash,
+                              .due_us = mem_alloc(r->streams.n * sizeof(*t->due_us)),
+                              .n = r->streams.n};
+    }
+    buf_deinit(&names);
+}
+
+void replicator_take_plan(struct replicator *r, const struct parcel_plan *plan)
+{
+    struct buf encoded = {0};
     struct wire_error err;
-    char *names = json_dumps(v->names, JSON_COMPACT);
+    bool was_incomplete = r->plan.more;
 
-    if (plan->more && !v->plan.more)
-        kith_tell("more than %d streams and queues are to be replicated over bridges: the rest are "
-                  "skipped",
-                  PARCEL_PLAN_LANES_MAX_ITEMS);
-    v->unheard = 0;
-    parcel_plan_encode(&all, plan); /* a copy: the next request to the daemon takes its memory */
-    arena_reset(&v->plan_mem);
-    (void)parcel_plan_decode(&v->plan, arena_bytes(&v->plan_mem, buf_bytes(&all)), &v->plan_mem,
+    r->unanswered = 0;
+    parcel_plan_encode(&encoded, plan);
+    arena_reset(&r->plan_mem);
+    (void)parcel_plan_decode(&r->plan, arena_bytes(&r->plan_mem, buf_bytes(&encoded)), &r->plan_mem,
                              &err);
-    follow_plan(&v->shovel, &v->plan);
-    uint64_t hash = hash64_pair(buf_bytes(&all), bytes_str(names ? names : ""));
-
-    if (hash != v->looked_at)
-        json_object_clear(v->looked);
-    v->looked_at = hash;
-    v->tidy = names && !v->plan.more && shovel_tidy(&v->shovel, &v->plan, v->names, v->looked);
-    free(names);
-    buf_deinit(&all);
+    if (r->plan.more && !was_incomplete)
+        replicator_log(
+            r,
+            "more than %d streams and queues are to be replicated over bridges: the rest are "
+            "skipped",
+            PARCEL_PLAN_LANES_MAX_ITEMS);
+    follow_plan(r, &r->plan);
+    renew_tidying(r, buf_bytes(&encoded));
+    r->tidying.done = r->streams.known && !r->plan.more && replicator_tidy(r);
+    buf_deinit(&encoded);
+    arena_reset(&r->mem);
 }
 
 /* ---- parcels ---- */
 
-/* The daemons know what is exported, but not what there is. */
-static bool is_missing(struct shovel *s, const struct bridge_parcel *parcel)
+/* The daemons know what is exported, but not which streams exist. */
+static bool is_missing(struct replicator *r, const struct bridge_parcel *parcel)
 {
     struct stream_info is;
 
     if (parcel->home || parcel->lane > PARCEL_LANE_QUEUE ||
         (parcel->lane == PARCEL_LANE_STREAM && parcel->number))
         return false;
-    int r = shovel_info(s, arena_str(&s->mem, parcel->name), &is);
+    int status = replicator_info(r, arena_str(&r->mem, parcel->name), &is);
 
-    return r == BUS_NONE || (r == 0 && is.queue != (parcel->lane == PARCEL_LANE_QUEUE));
+    return status == LOOKUP_ABSENT ||
+           (status == 0 && is.queue != (parcel->lane == PARCEL_LANE_QUEUE));
 }
 
-static void take_on_lane(struct shovel *s, struct lane *l, const struct bridge_parcel *parcel)
+static void take_on_lane(struct replicator *r, struct lane *l, const struct bridge_parcel *parcel)
 {
-    l->heard_us = ask_now();
+    l->heard_us = replicator_now(r);
     if (parcel->ended) {
         if (!l->home && l->kind != PARCEL_LANE_HANDOVER)
-            (void)shovel_end(s, l); /* else it is said again */
+            (void)replicator_end(r, l); /* on failure, the next query repeats it */
     } else if (l->kind == PARCEL_LANE_QUEUE && !l->home && parcel->shape) {
-        shovel_take_offer(s, l, parcel->shape);
+        replicator_take_offer(r, l, parcel->shape);
     } else if (has_messages(l)) {
-        shovel_take_receipt(s, l, parcel);
+        replicator_take_receipt(r, l, parcel);
     } else if (!l->home) {
-        shovel_take_copy(s, l, parcel);
+        replicator_take_copy(r, l, parcel);
     } else if (l->kind == PARCEL_LANE_QUEUE) {
-        shovel_take_letters(s, l, parcel);
+        replicator_take_letters(r, l, parcel);
     } else {
-        shovel_take_handover(s, l, parcel);
+        replicator_take_handover(r, l, parcel);
     }
 }
 
-static void take_parcel(struct shovel *s, const struct carry_parcel *came)
+static void take_parcel(struct replicator *r, const struct carry_parcel *came)
 {
-    struct bytes bridge = arena_bytes(&s->mem, came->bridge);
+    struct bytes bridge = arena_bytes(&r->mem, came->bridge);
     struct ulid cluster = came->cluster;
     struct bridge_parcel parcel;
     struct wire_error err;
 
-    if (bridge_parcel_decode(&parcel, arena_bytes(&s->mem, came->parcel), &s->mem, &err))
+    if (bridge_parcel_decode(&parcel, arena_bytes(&r->mem, came->parcel), &r->mem, &err))
         return;
     bool offers = parcel.home && parcel.shape && parcel.lane <= PARCEL_LANE_QUEUE;
-    struct lane *l = shovel_lane(s, parcel.lane, !parcel.home, bridge, parcel.name,
-                                 offers && count_lanes(s) < LANES_MAX);
-    uint64_t silences = s->silences;
+    struct lane *l = replicator_lane(r, parcel.lane, !parcel.home, bridge, parcel.name,
+                                     offers && count_lanes(r) < LANES_MAX);
+    uint64_t timeouts = replicator_timeouts(r);
 
-    if (l && ask_now() < l->rest_us)
+    if (l && replicator_now(r) < l->rest_us)
         return;
     if (l && offers)
         l->cluster = cluster;
-    if (is_missing(s, &parcel))
-        carry(s, bridge, &cluster,
+    if (is_missing(r, &parcel))
+        carry(r, bridge, &cluster,
               &(struct bridge_parcel){
                   .lane = parcel.lane, .name = parcel.name, .home = true, .ended = true});
-    else if (l && ulid_equal(&l->cluster, &cluster) && s->silences == silences)
-        take_on_lane(s, l, &parcel);
-    if (l && s->silences != silences)
-        l->rest_us = ask_now() + REST_US;
+    else if (l && ulid_equal(&l->cluster, &cluster) && replicator_timeouts(r) == timeouts)
+        take_on_lane(r, l, &parcel);
+    if (l && replicator_timeouts(r) != timeouts)
+        l->rest_us = replicator_now(r) + REST_US;
 }
 
-/* ---- the service ---- */
-
-/* Waits for the first one, and takes those that are there behind it. */
-static int take_all(struct serving *v, kith_time until_us)
+void replicator_take_parcel(struct replicator *r, const struct carry_parcel *carried)
 {
-    struct kith *k = v->shovel.k;
+    take_parcel(r, carried);
+    arena_reset(&r->mem);
+}
 
-    for (int i = 0; i < TAKE_MAX; i++) {
-        struct ask a = ask_next(k, i ? 0 : until_us);
+/* ---- the machine ---- */
 
-        if (a.result == KITH_CLIENT_TIMEOUT)
-            break;
-        if (a.result != KITH_CLIENT_OK)
-            return kith_failed("%s", kith_client_why(k->client));
-        if (a.kind == WIRE_FAILED)
-            return kith_failed("the daemon of this host reports: " BYTES_FMT,
-                               BYTES_ARG(((const struct failed *)a.answer)->text));
-        if (a.kind == WIRE_PARCEL_PLAN)
-            take_plan(v, a.answer);
-        else if (a.kind == WIRE_CARRY_PARCEL)
-            take_parcel(&v->shovel, a.answer);
-        arena_reset(&k->mem);
-        arena_reset(&v->shovel.mem);
-    }
-    return KITH_DONE;
+struct replicator *replicator_new(const struct replicator_io *io, uint64_t last_number)
+{
+    struct replicator *r = mem_alloc(sizeof(*r));
+
+    *r = (struct replicator){.io = *io, .number = last_number, .busy_us = io->now_us(io->context)};
+    return r;
+}
+
+void replicator_free(struct replicator *r)
+{
+    forget_lanes(r, /* all= */ true);
+    mem_free(r->tidying.due_us);
+    arena_deinit(&r->streams.mem);
+    arena_deinit(&r->plan_mem);
+    arena_deinit(&r->mem);
+    mem_free(r);
+}
+
+kith_time replicator_run(struct replicator *r)
+{
+    if (replicator_now(r) >= r->plan_us)
+        ask_for_plan(r);
+    return kith_time_min(run_lanes(r), r->plan_us);
 }
 
 /* Messages that wait in a closed queue need no service. */
-static void leave_if_idle(struct serving *v)
+bool replicator_take_idle(struct replicator *r)
 {
-    bool busy = v->plan.wanted || !v->tidy;
+    bool busy = r->plan.wanted || !r->tidying.done;
 
-    for (const struct lane *l = v->shovel.lanes; l; l = l->next)
+    for (const struct lane *l = r->lanes; l; l = l->next)
         busy = busy || !l->sending.closed_us;
     if (busy)
-        v->busy_us = ask_now();
-    if (ask_now() < v->busy_us + IDLE_US)
-        return;
-    v->busy_us = ask_now();
-    kith_tell(
-        "no stream or queue is replicated over a bridge any more: this service removes itself");
-    (void)ask_once(v->shovel.k, WIRE_CHANGE,
-                   &(struct change){.id = ask_fresh_id(),
-                                    .kind = COMMAND_KIND_RM,
-                                    .service = bytes_str(BUS_BRIDGE)},
-                   ASK_TIMEOUT_MS);
+        r->busy_us = replicator_now(r);
+    if (replicator_now(r) < r->busy_us + IDLE_US)
+        return false;
+    r->busy_us = replicator_now(r);
+    return true;
 }
 
-int bus_shovel_serve(struct kith *k)
+bool replicator_is_orphaned(const struct replicator *r)
 {
-    /* Numbers go on where those of an earlier run have ended, whose receipts may still come. */
-    struct serving v = {.shovel = {.k = k, .number = (uint64_t)ask_wall_ms() * 1000},
-                        .looked = json_object(),
-                        .busy_us = ask_now()};
-    int status = bus_own_peer(k);
-
-    if (status == KITH_DONE)
-        status = bus_drop_root(BUS_BRIDGE);
-    while (status == KITH_DONE) {
-        if (ask_now() >= v.plan_us)
-            ask_for_plan(&v);
-        status = take_all(&v, kith_time_min(run_lanes(&v.shovel), v.plan_us));
-        leave_if_idle(&v);
-        if (status == KITH_DONE && v.unheard > UNHEARD_MAX)
-            status = kith_failed("the daemon of this host does not answer");
-    }
-    forget_lanes(&v.shovel, /* all= */ true);
-    bus_close(&v.shovel.link);
-    json_decref(v.names);
-    json_decref(v.looked);
-    arena_deinit(&v.plan_mem);
-    arena_deinit(&v.shovel.mem);
-    return status;
+    return r->unanswered > UNANSWERED_MAX;
 }

@@ -1,15 +1,9 @@
-/* The end of a lane that fills a queue, and how other clusters learn that they may send to one (bus_shovel.h). */
+/* The end of a lane that fills a queue, and how other clusters learn that they may send to one (replicator.h). */
 #include "base/subject.h"
-#include "bus/replicator/bus_shovel.h"
-#include "cmd/kith/ask.h"
-#include "spec/rule_subject.h"
+#include "bus/replicator/replicator_internal.h"
 #include "state/hash.h"
 #include "wire/text.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#define SILENT    "the message bus does not answer"
 #define UNSURE_US (15 * KITH_SEC) /* a new leader takes 4 to 9 s */
 
 /* ---- which ones it has got ---- */
@@ -24,17 +18,22 @@ static struct stamp stamp_of(struct bytes time)
     return ret;
 }
 
+static bool stamp_is_after(struct stamp a, struct stamp b)
+{
+    return bytes_compare(bytes_str(a.s), bytes_str(b.s)) > 0;
+}
+
 static uint64_t source_of(const struct lane *l)
 {
     return hash64_pair(bytes_str(l->origin), bytes_str(l->name));
 }
 
-static const char *note_key(struct shovel *s, const struct lane *l)
+static const char *note_key(struct replicator *r, const struct lane *l)
 {
-    return arena_printf(&s->mem, "got.%s.%016llx", l->bridge, (unsigned long long)source_of(l));
+    return arena_printf(&r->mem, "got.%s.%016llx", l->bridge, (unsigned long long)source_of(l));
 }
 
-static void write_note(struct shovel *s, struct lane *l)
+static void write_note(struct replicator *r, struct lane *l)
 {
     struct delivering *x = &l->delivering;
     struct buf out = {0};
@@ -43,11 +42,11 @@ static void write_note(struct shovel *s, struct lane *l)
                                                    .also = x->also,
                                                    .also_n = x->also_n,
                                                    .latest = bytes_str(x->latest.s)});
-    x->dirty = x->dirty && !shovel_note_write(s, note_key(s, l), buf_bytes(&out));
+    x->dirty = x->dirty && !replicator_note_write(r, note_key(r, l), buf_bytes(&out));
     buf_deinit(&out);
 }
 
-static bool read_note(struct shovel *s, struct lane *l, struct bytes origin)
+static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
 {
     struct delivering *x = &l->delivering;
     struct parcel_note note = {0};
@@ -56,11 +55,11 @@ static bool read_note(struct shovel *s, struct lane *l, struct bytes origin)
 
     if (x->read && bytes_equal_str(origin, l->origin))
         return true;
-    write_note(s, l);
-    snprintf(l->origin, sizeof(l->origin), BYTES_FMT, BYTES_ARG(origin));
+    write_note(r, l);
+    lane_set_name(l->origin, origin);
     *x = (struct delivering){0};
-    if (!shovel_note_read(s, note_key(s, l), &value) ||
-        (value.len && parcel_note_decode(&note, value, &s->mem, &err)))
+    if (!replicator_note_read(r, note_key(r, l), &value) ||
+        (value.len && parcel_note_decode(&note, value, &r->mem, &err)))
         return false;
     x->read = true;
     x->seq = note.seq;
@@ -83,7 +82,7 @@ static bool has_got(const struct delivering *x, uint64_t seq)
 static void forget_reused(struct delivering *x, const struct parcel_letter *letters, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
-        if (has_got(x, letters[i].seq) && strcmp(stamp_of(letters[i].time).s, x->latest.s) > 0) {
+        if (has_got(x, letters[i].seq) && stamp_is_after(stamp_of(letters[i].time), x->latest)) {
             x->seq = letters[i].seq - 1 < x->seq ? letters[i].seq - 1 : x->seq;
             x->also_n = 0;
             return;
@@ -96,7 +95,7 @@ static void note_got(struct delivering *x, const struct parcel_letter *letter)
     struct stamp time = stamp_of(letter->time);
 
     x->also[x->also_n++] = letter->seq;
-    if (strcmp(time.s, x->latest.s) > 0)
+    if (stamp_is_after(time, x->latest))
         x->latest = time;
     x->dirty = true;
 }
@@ -121,18 +120,18 @@ static bool takes(const struct parcel_shape *queue, struct bytes subject)
 {
     uint32_t i = 0;
 
-    while (i < queue->subjects_n && !rule_subject_meets(queue->subjects[i], subject))
+    while (i < queue->subjects_n && !subject_matches(queue->subjects[i], subject))
         i++;
     return i < queue->subjects_n && subject_ok(subject);
 }
 
 /* Of a lane `queue` it is what stood behind NAME@HOME. Empty: the queue takes no such subject. */
-static struct bytes subject_here(struct shovel *s, const struct lane *l,
+static struct bytes subject_here(struct replicator *r, const struct lane *l,
                                  const struct parcel_shape *queue, struct bytes subject)
 {
     if (l->kind == PARCEL_LANE_QUEUE) {
         struct bytes named =
-            bytes_str(arena_printf(&s->mem, "%s" BYTES_FMT, l->name, BYTES_ARG(subject)));
+            bytes_str(arena_printf(&r->mem, "%s" BYTES_FMT, l->name, BYTES_ARG(subject)));
 
         if (takes(queue, named))
             return named;
@@ -143,7 +142,7 @@ static struct bytes subject_here(struct shovel *s, const struct lane *l,
 }
 
 /* What the queue will never take, since it was changed meanwhile, must not hold up all behind it. */
-static struct nats_message message_of(struct shovel *s, const struct lane *l,
+static struct nats_message message_of(struct replicator *r, const struct lane *l,
                                       const struct parcel_shape *queue,
                                       const struct parcel_letter *letter)
 {
@@ -155,23 +154,22 @@ static struct nats_message message_of(struct shovel *s, const struct lane *l,
     size_t id = headers.len;
 
     bus_headers_copy(&headers, letter->headers);
-    struct nats_message m = {.subject = subject_here(s, l, queue, letter->subject),
-                             .headers = arena_bytes(&s->mem, buf_bytes(&headers)),
+    struct nats_message m = {.subject = subject_here(r, l, queue, letter->subject),
+                             .headers = arena_bytes(&r->mem, buf_bytes(&headers)),
                              .payload = letter->payload};
 
-    if (!shovel_fits(s, m, queue->message_bytes_max)) /* it has no room for its id */
+    if (!replicator_fits(r, m, queue->message_bytes_max)) /* it has no room for its id */
         m.headers = bytes_of(m.headers.data + id, m.headers.len - id);
-    if (!m.subject.len || !shovel_fits(s, m, queue->message_bytes_max)) {
+    if (!m.subject.len || !replicator_fits(r, m, queue->message_bytes_max)) {
         buf_printf(&headers,
                    "Dead-Subject: " BYTES_FMT "\r\nDead-Reason: it came from %s, and %s\r\n",
                    BYTES_ARG(m.subject.len ? m.subject : bytes_str(l->name)), l->bridge,
                    m.subject.len ? "is too large for its queue"
                                  : "its queue does not accept this subject");
         m.subject =
-            bytes_str(arena_printf(&s->mem, "dead.%s." BUS_WORKERS ".%s", l->name, l->name));
-        m.headers = arena_bytes(&s->mem, buf_bytes(&headers));
-        if (s->link.nats)
-            (void)bus_dead_stream(&s->link);
+            bytes_str(arena_printf(&r->mem, "dead.%s." BUS_WORKERS ".%s", l->name, l->name));
+        m.headers = arena_bytes(&r->mem, buf_bytes(&headers));
+        (void)r->io.prepare_dead_letters(r->io.context, /* with_service= */ false);
     }
     buf_deinit(&headers);
     return m;
@@ -179,22 +177,22 @@ static struct nats_message message_of(struct shovel *s, const struct lane *l,
 
 /* ---- storing ---- */
 
-/* Those of which it is not known whether they were kept are said again now, while the servers know their ids. */
-static const char *store(struct shovel *s, struct delivering *x, struct nats_message *messages,
+/* Messages with an unknown outcome are published again now, while the servers remember their ids. */
+static const char *store(struct replicator *r, struct delivering *x, struct nats_message *messages,
                          const struct parcel_letter **of, size_t n)
 {
-    enum outcome outcomes[SHOVEL_LETTERS];
-    kith_time until_us = ask_now() + UNSURE_US;
+    enum publish_outcome outcomes[REPLICATOR_BATCH_MAX];
+    kith_time until_us = replicator_now(r) + UNSURE_US;
     const char *refused = NULL;
 
-    while (n && ask_now() < until_us) {
-        const char *why = shovel_store(s, messages, n, outcomes);
+    while (n && replicator_now(r) < until_us) {
+        const char *why = replicator_store(r, messages, n, outcomes);
         size_t left = 0;
 
         for (size_t i = 0; i < n; i++) {
-            if (outcomes[i] == OUTCOME_KEPT) {
+            if (outcomes[i] == PUBLISH_STORED) {
                 note_got(x, of[i]);
-            } else if (outcomes[i] == OUTCOME_REFUSED) {
+            } else if (outcomes[i] == PUBLISH_REFUSED) {
                 refused = why;
             } else {
                 messages[left] = messages[i];
@@ -202,84 +200,87 @@ static const char *store(struct shovel *s, struct delivering *x, struct nats_mes
             }
         }
         if ((n = left))
-            ask_pause();
+            r->io.pause(r->io.context);
     }
-    return n ? SILENT : refused;
+    return n ? BUS_SILENT : refused;
 }
 
-const char *shovel_deliver(struct shovel *s, struct lane *l, struct bytes origin,
-                           const struct parcel_letter *letters, uint32_t n)
+const char *replicator_deliver(struct replicator *r, struct lane *l, struct bytes origin,
+                               const struct parcel_letter *letters, uint32_t n)
 {
-    struct nats_message messages[SHOVEL_LETTERS];
-    const struct parcel_letter *of[SHOVEL_LETTERS];
+    struct nats_message messages[REPLICATOR_BATCH_MAX];
+    const struct parcel_letter *of[REPLICATOR_BATCH_MAX];
     struct delivering *x = &l->delivering;
     struct stream_info is;
     const char *why = NULL;
     size_t count = 0;
 
-    if (!read_note(s, l, origin))
-        return SILENT;
+    if (!read_note(r, l, origin))
+        return BUS_SILENT;
     forget_reused(x, letters, n);
-    if (shovel_info(s, l->name, &is) || is.parked)
-        return SILENT;
+    if (replicator_info(r, l->name, &is) || is.parked)
+        return BUS_SILENT;
     if (!is.queue || is.closed)
         return is.queue ? "the queue is closed there" : "it is a stream there, not a queue";
     for (uint32_t i = 0; i < n && !why; i++) {
         if (has_got(x, letters[i].seq))
             continue;
-        messages[count] = message_of(s, l, &is.shape, &letters[i]);
+        messages[count] = message_of(r, l, &is.shape, &letters[i]);
         if ((is.shape.messages_max > 0 && is.messages + count >= (uint64_t)is.shape.messages_max) ||
             (count && x->also_n + count >= PARCEL_NOTE_ALSO_MAX_ITEMS - 1) ||
             x->also_n == PARCEL_NOTE_ALSO_MAX_ITEMS)
             why = "the queue is full";
-        else if (!shovel_fits(s, messages[count], /* limit= */ 0))
+        else if (!replicator_fits(r, messages[count], /* limit= */ 0))
             why = "a message exceeds the size limit of the remote message bus";
         else
             of[count++] = &letters[i];
     }
-    const char *refused = store(s, x, messages, of, count);
+    const char *refused = store(r, x, messages, of, count);
 
     move_on(x, letters, n);
-    write_note(s, l);
+    write_note(r, l);
     return refused ? refused : why;
 }
 
-void shovel_take_letters(struct shovel *s, struct lane *l, const struct bridge_parcel *parcel)
+void replicator_take_letters(struct replicator *r, struct lane *l,
+                             const struct bridge_parcel *parcel)
 {
-    const char *why = shovel_deliver(s, l, parcel->origin, parcel->letters, parcel->letters_n);
+    const char *why = replicator_deliver(r, l, parcel->origin, parcel->letters, parcel->letters_n);
 
-    shovel_post(s, l,
-                (struct bridge_parcel){.number = parcel->number,
-                                       .origin = parcel->origin,
-                                       .seq = l->delivering.seq,
-                                       .why = wire_text_make(&s->mem, bytes_str(why ? why : ""),
-                                                             BRIDGE_PARCEL_WHY_MAX)});
+    replicator_post(r, l,
+                    (struct bridge_parcel){.number = parcel->number,
+                                           .origin = parcel->origin,
+                                           .seq = l->delivering.seq,
+                                           .why = wire_text_make(&r->mem, bytes_str(why ? why : ""),
+                                                                 BRIDGE_PARCEL_WHY_MAX)});
 }
 
 /* ---- offers ---- */
 
-void shovel_offer(struct shovel *s, struct lane *l)
+void replicator_offer(struct replicator *r, struct lane *l)
 {
     struct stream_info is;
 
     /* The first ones start the service of the other cluster, and are lost. */
-    l->due_us =
-        ask_now() + (ask_now() < l->heard_us + 2 * SHOVEL_BEAT ? SHOVEL_BEAT : SHOVEL_AGAIN);
-    if (shovel_info(s, l->name, &is) == 0 && is.queue && !is.parked && is.shape.subjects_n)
-        shovel_post(s, l, (struct bridge_parcel){.shape = &is.shape});
+    l->due_us = replicator_now(r) +
+                (replicator_now(r) < l->heard_us + 2 * HEARTBEAT_US ? HEARTBEAT_US : RETRY_US);
+    if (replicator_info(r, l->name, &is) == 0 && is.queue && !is.parked && is.shape.subjects_n)
+        replicator_post(r, l, (struct bridge_parcel){.shape = &is.shape});
 }
 
-void shovel_take_offer(struct shovel *s, struct lane *l, const struct parcel_shape *shape)
+void replicator_take_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape)
 {
-    struct ulid fresh = ask_fresh_id();
+    struct ulid fresh = r->io.fresh_id(r->io.context);
     struct stream_info is;
-    int r = shovel_info(s, l->stream, &is);
+    int status = replicator_info(r, l->stream, &is);
 
-    if (r == BUS_NONE)
-        (void)shovel_shape(s, l, /* is= */ NULL, shape, ulid_text(&fresh).s);
-    else if (r == 0 && (!is.ours || is.kind != l->kind || !ulid_equal(&is.cluster, &l->cluster)))
-        shovel_trouble(
-            l, "this name is in use, perhaps by messages for a previous bridge: remove that queue");
-    else if (r == 0 && !is.parked)
-        (void)shovel_shape(s, l, &is, shape, is.origin);
+    if (status == LOOKUP_ABSENT)
+        (void)replicator_shape(r, l, /* is= */ NULL, shape, ulid_text(&fresh).s);
+    else if (status == 0 &&
+             (!is.ours || is.kind != l->kind || !ulid_equal(&is.cluster, &l->cluster)))
+        replicator_trouble(
+            r, l,
+            "this name is in use, perhaps by messages for a previous bridge: remove that queue");
+    else if (status == 0 && !is.parked)
+        (void)replicator_shape(r, l, &is, shape, is.origin);
 }

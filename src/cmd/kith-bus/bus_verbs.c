@@ -29,7 +29,7 @@ int kith_bus(struct kith *k)
         {"messages grow", bus_grow},
         {"messages join", bus_topics_join},
         {"messages pass", bus_topics_pass},
-        {"messages bridge", bus_shovel_serve},
+        {"messages bridge", bus_replicator_serve},
         {"messages watch", bus_watch},
         {"bridge export", bus_export},
         {"functions", bus_functions},

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_REPLICATION_H
 /*
  * Replicates streams and queues of the message bus across bridges. In each cluster the service BUS_BRIDGE reads and
- * stores the messages (bus/replicator/bus_shovel.h). The daemons carry its batches (parcels) over the bridge's existing
+ * stores the messages (bus/replicator/replicator.h). The daemons carry its batches (parcels) over the bridge's existing
  * connections:
  *
  *   service -> daemon of its host -> gateway -> gateway of the other cluster -> daemon -> service

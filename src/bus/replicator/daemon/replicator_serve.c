@@ -1,0 +1,107 @@
+/* The service kith-bridge: feeds the replicator with the clock and the daemon's messages. */
+#include "bus/replicator/daemon/replicator_driver.h"
+#include "bus/replicator/replicator.h"
+#include "cmd/kith/ask.h"
+#include "control/catalog/bus.h"
+
+#define TAKE_MAX 64 /* messages in a row, before the lanes run again */
+
+static kith_time read_clock(void *context)
+{
+    (void)context;
+    return ask_now();
+}
+
+static void pause_briefly(void *context)
+{
+    (void)context;
+    ask_pause();
+}
+
+static struct ulid fresh_id(void *context)
+{
+    (void)context;
+    return ask_fresh_id();
+}
+
+static void log_line(void *context, const char *line)
+{
+    (void)context;
+    kith_tell("%s", line);
+}
+
+static void request_plan(void *context, const struct plan_parcels *request)
+{
+    const struct replicator_driver *d = context;
+
+    ask_tell(d->k, WIRE_PLAN_PARCELS, request);
+}
+
+static void send_parcel(void *context, const struct carry_parcel *parcel)
+{
+    const struct replicator_driver *d = context;
+
+    ask_tell(d->k, WIRE_CARRY_PARCEL, parcel);
+}
+
+/* Waits for one message of the daemon, and takes those that have arrived behind it. */
+static int take_messages(struct kith *k, struct replicator *r, kith_time until_us)
+{
+    for (int i = 0; i < TAKE_MAX; i++) {
+        struct ask a = ask_next(k, i ? 0 : until_us);
+
+        if (a.result == KITH_CLIENT_TIMEOUT)
+            break;
+        if (a.result != KITH_CLIENT_OK)
+            return kith_failed("%s", kith_client_why(k->client));
+        if (a.kind == WIRE_FAILED)
+            return kith_failed("the daemon of this host reports: " BYTES_FMT,
+                               BYTES_ARG(((const struct failed *)a.answer)->text));
+        if (a.kind == WIRE_PARCEL_PLAN)
+            replicator_take_plan(r, a.answer);
+        else if (a.kind == WIRE_CARRY_PARCEL)
+            replicator_take_parcel(r, a.answer);
+        arena_reset(&k->mem);
+    }
+    return KITH_DONE;
+}
+
+static void remove_service(struct kith *k)
+{
+    kith_tell(
+        "no stream or queue is replicated over a bridge any more: this service removes itself");
+    (void)ask_once(k, WIRE_CHANGE,
+                   &(struct change){.id = ask_fresh_id(),
+                                    .kind = COMMAND_KIND_RM,
+                                    .service = bytes_str(BUS_BRIDGE)},
+                   ASK_TIMEOUT_MS);
+}
+
+int bus_replicator_serve(struct kith *k)
+{
+    struct replicator_driver driver = {.k = k};
+    struct replicator_io io = {.now_us = read_clock,
+                               .pause = pause_briefly,
+                               .fresh_id = fresh_id,
+                               .log = log_line,
+                               .request_plan = request_plan,
+                               .send_parcel = send_parcel};
+
+    replicator_driver_attach(&driver, &io);
+    /* No run sends a parcel each microsecond, so these numbers follow those of earlier runs. */
+    struct replicator *r = replicator_new(&io, (uint64_t)ask_wall_ms() * 1000);
+    int status = bus_own_peer(k);
+
+    if (status == KITH_DONE)
+        status = bus_drop_root(BUS_BRIDGE);
+    while (status == KITH_DONE) {
+        status = take_messages(k, r, replicator_run(r));
+        if (replicator_take_idle(r))
+            remove_service(k);
+        if (status == KITH_DONE && replicator_is_orphaned(r))
+            status = kith_failed("the daemon of this host does not answer");
+    }
+    replicator_free(r);
+    replicator_driver_deinit(&driver);
+    return status;
+}
