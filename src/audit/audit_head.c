@@ -1,5 +1,6 @@
 #include "audit/audit_head.h"
 
+#include "base/base64.h"
 #include "pki/signed_note.h"
 
 #define ORIGIN "kith/audit/"
@@ -20,9 +21,9 @@ void audit_head_write(struct buf *out, const struct ulid *node, const struct aud
 
     buf_printf(&name, ORIGIN "%s", ulid_text(node).s);
     buf_printf(&text, "%s\n%llu\n", buf_cstr(&name), (unsigned long long)of->number);
-    signed_note_print_base64(&text, bytes_of(of->hash.b, sizeof(of->hash.b)));
+    base64_print(&text, bytes_of(of->hash.b, sizeof(of->hash.b)), BASE64_STANDARD);
     buf_str(&text, "\nprev ");
-    signed_note_print_base64(&text, bytes_of(of->prev.b, sizeof(of->prev.b)));
+    base64_print(&text, bytes_of(of->prev.b, sizeof(of->prev.b)), BASE64_STANDARD);
     buf_printf(&text, "\ntime %s\nkey ", audit_time_of(wall_ms).s);
     signed_note_print_key(&text, buf_bytes(&name), &pair->public_key);
     buf_byte(&text, '\n');
@@ -49,8 +50,10 @@ bool audit_head_read(struct audit_head *ret, struct bytes note)
     *ret = (struct audit_head){0};
     if (!node.len || ulid_parse(&ret->node, node) != 0 ||
         !audit_line_read_number(&ret->of.number, take_line(&rest, "")) ||
-        !signed_note_read_base64(ret->of.hash.b, sizeof(ret->of.hash.b), take_line(&rest, "")) ||
-        !signed_note_read_base64(ret->of.prev.b, sizeof(ret->of.prev.b), take_line(&rest, "prev ")))
+        !base64_read_exact(ret->of.hash.b, sizeof(ret->of.hash.b), take_line(&rest, ""),
+                           BASE64_STANDARD) ||
+        !base64_read_exact(ret->of.prev.b, sizeof(ret->of.prev.b), take_line(&rest, "prev "),
+                           BASE64_STANDARD))
         return false;
     struct bytes time = take_line(&rest, "time ");
 

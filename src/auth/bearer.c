@@ -1,9 +1,9 @@
 #include "auth/bearer.h"
 
+#include "base/base64.h"
+
 #include <sodium.h>
 #include <string.h>
-
-#define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
 
 /* Of bytes only, so there is nothing between them. */
 struct content {
@@ -35,11 +35,9 @@ void bearer_print(struct buf *out, const struct bearer_place *place,
                   const struct bearer_secret *secret)
 {
     struct content all = {*place, *secret};
-    char text[sodium_base64_ENCODED_LEN(sizeof(all), BASE64)];
 
     buf_str(out, BEARER_PREFIX);
-    buf_str(out, sodium_bin2base64(text, sizeof(text), (const uint8_t *)&all, sizeof(all), BASE64));
-    keys_wipe(text, sizeof(text));
+    base64_print(out, bytes_of(&all, sizeof(all)), BASE64_URL);
     keys_wipe(&all, sizeof(all));
 }
 
@@ -47,13 +45,10 @@ bool bearer_read(struct bearer_place *ret_place, struct bearer_secret *ret, stru
 {
     struct bytes prefix = bytes_str(BEARER_PREFIX);
     struct content all;
-    size_t len;
 
     if (!bytes_starts(text, prefix) ||
-        sodium_base642bin((uint8_t *)&all, sizeof(all), (const char *)text.data + prefix.len,
-                          text.len - prefix.len, /* ignore= */ NULL, &len, /* end= */ NULL,
-                          BASE64) != 0 ||
-        len != sizeof(all))
+        !base64_read_exact(&all, sizeof(all),
+                           bytes_of(text.data + prefix.len, text.len - prefix.len), BASE64_URL))
         return false;
     *ret_place = all.place;
     *ret = all.secret;

@@ -1,25 +1,18 @@
 #include "backup/secrets_file.h"
 
+#include "base/base64.h"
 #include "base/label.h"
 
 #include <jansson.h>
-#include <sodium.h>
 #include <stdlib.h>
-
-#define BASE64 sodium_base64_VARIANT_ORIGINAL
 
 struct bytes secrets_file_write(const struct backup_secret *secrets, uint32_t n, struct arena *mem)
 {
     json_t *all = json_object();
 
-    for (uint32_t i = 0; i < n; i++) {
-        struct bytes value = secrets[i].value;
-        size_t size = sodium_base64_encoded_len(value.len, BASE64);
-
+    for (uint32_t i = 0; i < n; i++)
         json_object_set_new(all, arena_str(mem, secrets[i].name),
-                            json_string(sodium_bin2base64(arena_alloc(mem, size), size, value.data,
-                                                          value.len, BASE64)));
-    }
+                            json_string(base64_text(mem, secrets[i].value)));
     char *text = json_dumps(all, JSON_INDENT(2));
     struct bytes ret = bytes_str(arena_printf(mem, "%s\n", text));
 
@@ -31,14 +24,11 @@ struct bytes secrets_file_write(const struct backup_secret *secrets, uint32_t n,
 static bool read_secret(struct backup_secret *ret, const char *name, const json_t *value,
                         struct arena *mem)
 {
-    size_t len = json_string_length(value);
-    uint8_t *plain = arena_alloc(mem, len + 1);
+    struct bytes encoded = bytes_of(json_string_value(value), json_string_length(value));
 
     ret->name = arena_bytes(mem, bytes_str(name));
-    ret->value.data = plain;
     return label_ok(ret->name) && json_is_string(value) &&
-           sodium_base642bin(plain, len, json_string_value(value), len, /* ignore= */ NULL,
-                             &ret->value.len, /* end= */ NULL, BASE64) == 0 &&
+           base64_read_copy(&ret->value, encoded, BASE64_STANDARD, mem) &&
            ret->value.len <= BACKUP_SECRET_VALUE_MAX;
 }
 

@@ -4,6 +4,7 @@ kith_base = static_library(
     files(
         'arena.c',
         'backup_target.c',
+        'base64.c',
         'blocks.c',
         'bracket.c',
         'buf.c',

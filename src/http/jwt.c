@@ -1,6 +1,6 @@
 #include "http/jwt.h"
 
-#include "pki/base64url.h"
+#include "base/base64.h"
 
 #include <gnutls/abstract.h>
 #include <gnutls/crypto.h>
@@ -49,8 +49,8 @@ static bool import_key(gnutls_pubkey_t key, const json_t *jwk, const struct algo
 {
     struct buf first = {0}, second = {0};
     bool rsa = !a->curve_name;
-    bool good = base64url_read(&first, member(jwk, rsa ? "n" : "x")) && first.len &&
-                base64url_read(&second, member(jwk, rsa ? "e" : "y"));
+    bool good = base64_read(&first, member(jwk, rsa ? "n" : "x"), BASE64_URL) && first.len &&
+                base64_read(&second, member(jwk, rsa ? "e" : "y"), BASE64_URL);
     gnutls_datum_t one = datum(buf_bytes(&first)), two = datum(buf_bytes(&second));
     unsigned bits = 0;
 
@@ -172,7 +172,7 @@ static const char *check_claims(const json_t *claims, const struct login_row *is
 static json_t *read_part(const uint8_t *from, const uint8_t *to)
 {
     struct buf text = {0};
-    json_t *json = base64url_read(&text, bytes_of(from, (size_t)(to - from))) && text.len
+    json_t *json = base64_read(&text, bytes_of(from, (size_t)(to - from)), BASE64_URL) && text.len
                        ? json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, NULL)
                        : NULL;
 
@@ -196,7 +196,8 @@ json_t *jwt_check(struct bytes text, const struct login_row *issuer, kith_time w
     json_t *header = read_part(text.data, first), *claims = read_part(first + 1, last);
     struct buf signature = {0};
 
-    if (header && claims && base64url_read(&signature, bytes_of(last + 1, text.len - body.len - 1)))
+    if (header && claims &&
+        base64_read(&signature, bytes_of(last + 1, text.len - body.len - 1), BASE64_URL))
         *ret_why = check_signature(header, issuer->keys, body, buf_bytes(&signature));
     if (!*ret_why)
         *ret_why = check_claims(claims, issuer, wall_us);

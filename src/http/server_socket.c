@@ -9,6 +9,7 @@
  * each way: what its client says comes that way, what goes out is given to GnuTLS here. Needless with a libmicrohttpd
  * later than 0.9.75.
  */
+#include "base/base64.h"
 #include "base/mem.h"
 #include "http/http_stream.h"
 #include "http/json.h"
@@ -310,7 +311,7 @@ static void write_accept(struct buf *out, const char *key)
     SHA1Update(&sha, (const uint8_t *)key, strlen(key));
     SHA1Update(&sha, (const uint8_t *)SOCKET_MAGIC, strlen(SOCKET_MAGIC));
     SHA1Final(digest, &sha);
-    json_base64(out, bytes_of(digest, sizeof(digest)));
+    base64_print(out, bytes_of(digest, sizeof(digest)), BASE64_STANDARD);
 }
 
 /* Messages are small and each is to be there at once: the second one would wait until its client acknowledges the

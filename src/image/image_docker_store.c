@@ -1,9 +1,9 @@
 #include "image/image_docker_store.h"
 
+#include "base/base64.h"
 #include "os/file.h"
 
 #include <fcntl.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/sendfile.h>
@@ -39,13 +39,11 @@ static const char *chain_id(const struct image_description *image, uint32_t posi
 /* With a NUL after it. `data` is NULL if it is not base64. */
 static struct bytes decode(const json_t *text, struct arena *mem)
 {
-    size_t len = json_string_length(text);
-    uint8_t *data = arena_alloc(mem, len + 1);
+    struct bytes encoded = bytes_of(json_string_value(text), json_string_length(text)), ret = {0};
 
-    if (!json_is_string(text) || sodium_base642bin(data, len, json_string_value(text), len, NULL,
-                                                   &len, NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
-        return (struct bytes){0};
-    return bytes_of(data, len);
+    if (json_is_string(text))
+        (void)base64_read_copy(&ret, encoded, BASE64_STANDARD, mem);
+    return ret;
 }
 
 static bool copy_file(int out, int files, const char *name, json_int_t size)

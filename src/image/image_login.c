@@ -1,9 +1,9 @@
 #include "image/image_login.h"
 
+#include "base/base64.h"
 #include "wire/registry_login.h"
 
 #include <jansson.h>
-#include <sodium.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
@@ -13,11 +13,8 @@ static void add(json_t *auths, struct bytes login, struct arena *mem)
 
     if (!registry_login_split(login, &registry, &credentials))
         return;
-    size_t size = sodium_base64_encoded_len(credentials.len, sodium_base64_VARIANT_ORIGINAL);
-    char *encoded = sodium_bin2base64(arena_alloc(mem, size), size, credentials.data,
-                                      credentials.len, sodium_base64_VARIANT_ORIGINAL);
-
-    json_object_set_new(auths, arena_str(mem, registry), json_pack("{s:s}", "auth", encoded));
+    json_object_set_new(auths, arena_str(mem, registry),
+                        json_pack("{s:s}", "auth", base64_text(mem, credentials)));
 }
 
 /* The file is written here, and not stored as the secret: it can also name programs for skopeo to run. */

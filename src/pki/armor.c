@@ -1,7 +1,8 @@
 #include "pki/armor.h"
 
+#include "base/base64.h"
+
 #include <assert.h>
-#include <sodium.h>
 #include <string.h>
 
 #define LINE_BYTES 48 /* 64 characters */
@@ -18,10 +19,9 @@ void armor_write(struct buf *out, const char *label, struct bytes content)
     buf_printf(out, "-----BEGIN %s-----\n", label);
     for (size_t at = 0; at < content.len; at += LINE_BYTES) {
         size_t n = content.len - at < LINE_BYTES ? content.len - at : LINE_BYTES;
-        char line[sodium_base64_ENCODED_LEN(LINE_BYTES, sodium_base64_VARIANT_ORIGINAL)];
 
-        sodium_bin2base64(line, sizeof(line), content.data + at, n, sodium_base64_VARIANT_ORIGINAL);
-        buf_printf(out, "%s\n", line);
+        base64_print(out, bytes_of(content.data + at, n), BASE64_STANDARD);
+        buf_byte(out, '\n');
     }
     buf_printf(out, "-----END %s-----\n", label);
 }
@@ -60,20 +60,18 @@ static int between(struct bytes *ret, const char *label, struct bytes text)
 int armor_read(struct buf *ret, const char *label, struct bytes text)
 {
     struct bytes inner;
-    size_t got = 0;
+    size_t before = ret->len;
     int problem = between(&inner, label, text);
 
     if (problem)
         return problem;
     if (inner.len > ARMOR_MAX_BYTES * 2) /* base64 takes 4 for 3, and there are line ends */
         return ARMOR_LONG;
-    buf_reserve(ret, inner.len);
-    if (sodium_base642bin(ret->data + ret->len, ret->cap - ret->len, (const char *)inner.data,
-                          inner.len, " \t\r\n", &got, /* b64_end= */ NULL,
-                          sodium_base64_VARIANT_ORIGINAL) != 0)
+    if (!base64_read(ret, inner, BASE64_SKIP_SPACE))
         return ARMOR_BAD;
-    if (got > ARMOR_MAX_BYTES)
+    if (ret->len - before > ARMOR_MAX_BYTES) {
+        ret->len = before;
         return ARMOR_LONG;
-    ret->len += got;
+    }
     return 0;
 }

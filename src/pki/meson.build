@@ -1,7 +1,6 @@
 # Keys, certificates, join tokens and sealed values.
 kith_pki_sources = files(
     'armor.c',
-    'base64url.c',
     'certificate.c',
     'keyfile.c',
     'keys.c',

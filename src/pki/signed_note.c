@@ -1,31 +1,13 @@
 #include "pki/signed_note.h"
 
+#include "base/base64.h"
+
 #include <sodium.h>
 #include <string.h>
 
-#define VARIANT  sodium_base64_VARIANT_ORIGINAL
 #define ED25519  0x01
 #define ID_BYTES 4
 #define DASH     "\xe2\x80\x94 "
-
-void signed_note_print_base64(struct buf *out, struct bytes bytes)
-{
-    size_t room = sodium_base64_ENCODED_LEN(bytes.len, VARIANT); /* with a NUL */
-
-    buf_reserve(out, room);
-    sodium_bin2base64((char *)out->data + out->len, room, bytes.data, bytes.len, VARIANT);
-    out->len += room - 1;
-}
-
-bool signed_note_read_base64(uint8_t *ret, size_t len, struct bytes text)
-{
-    size_t got = 0;
-
-    return text.len &&
-           sodium_base642bin(ret, len, (const char *)text.data, text.len, /* ignore= */ NULL, &got,
-                             /* end= */ NULL, VARIANT) == 0 &&
-           got == len;
-}
 
 /* ---- keys ---- */
 
@@ -48,7 +30,7 @@ void signed_note_print_key(struct buf *out, struct bytes name, const struct key3
     key_id(id, name, key);
     memcpy(typed + 1, key->b, sizeof(key->b));
     buf_printf(out, BYTES_FMT "+%02x%02x%02x%02x+", BYTES_ARG(name), id[0], id[1], id[2], id[3]);
-    signed_note_print_base64(out, bytes_of(typed, sizeof(typed)));
+    base64_print(out, bytes_of(typed, sizeof(typed)), BASE64_STANDARD);
 }
 
 bool signed_note_read_key(struct key32 *ret, struct bytes text, struct bytes name)
@@ -58,8 +40,8 @@ bool signed_note_read_key(struct key32 *ret, struct bytes text, struct bytes nam
     struct buf again = {0};
 
     if (text.len <= before ||
-        !signed_note_read_base64(typed, sizeof(typed),
-                                 bytes_of(text.data + before, text.len - before)))
+        !base64_read_exact(typed, sizeof(typed), bytes_of(text.data + before, text.len - before),
+                           BASE64_STANDARD))
         return false;
     memcpy(ret->b, typed + 1, sizeof(ret->b));
     signed_note_print_key(&again, name, ret);
@@ -79,7 +61,7 @@ void signed_note_write(struct buf *out, struct bytes text, struct bytes name,
     key_id(signature, name, &pair->public_key);
     keys_sign_plain(signature + ID_BYTES, text, pair);
     buf_printf(out, BYTES_FMT "\n" DASH BYTES_FMT " ", BYTES_ARG(text), BYTES_ARG(name));
-    signed_note_print_base64(out, bytes_of(signature, sizeof(signature)));
+    base64_print(out, bytes_of(signature, sizeof(signature)), BASE64_STANDARD);
     buf_byte(out, '\n');
 }
 
@@ -116,8 +98,8 @@ bool signed_note_verify(struct bytes note, struct bytes name, const struct key32
     buf_printf(&begin, "\n" DASH BYTES_FMT " ", BYTES_ARG(name));
     size_t at = len + begin.len;
     bool read = bytes_starts(bytes_of(note.data + len, note.len - len), buf_bytes(&begin)) &&
-                signed_note_read_base64(signature, sizeof(signature),
-                                        bytes_of(note.data + at, note.len - at - 1));
+                base64_read_exact(signature, sizeof(signature),
+                                  bytes_of(note.data + at, note.len - at - 1), BASE64_STANDARD);
 
     buf_deinit(&begin);
     key_id(id, name, key);

@@ -22,8 +22,4 @@ bool signed_note_next(struct bytes *rest, struct bytes *ret);
 void signed_note_print_key(struct buf *out, struct bytes name, const struct key32 *key);
 bool signed_note_read_key(struct key32 *ret, struct bytes text, struct bytes name);
 
-/* Base64 as notes have it: RFC 4648, section 4. False: it is not that of exactly `len` bytes. */
-void signed_note_print_base64(struct buf *out, struct bytes bytes);
-bool signed_note_read_base64(uint8_t *ret, size_t len, struct bytes text);
-
 #endif

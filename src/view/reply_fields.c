@@ -1,5 +1,6 @@
 #include "view/reply_fields.h"
 
+#include "base/base64.h"
 #include "base/duration.h"
 #include "view/access_fields.h"
 #include "view/alert_fields.h"
@@ -254,7 +255,6 @@ static json_t *delivery_text(const void *item)
 
 static json_t *delivery_base64(const void *item)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     const struct topic_delivery *d = item;
     json_t *value = text_of(d->payload);
     struct buf out = {0};
@@ -263,15 +263,7 @@ static json_t *delivery_base64(const void *item)
         json_decref(value);
         return NULL;
     }
-    for (size_t i = 0; i < d->payload.len; i += 3) {
-        size_t n = d->payload.len - i < 3 ? d->payload.len - i : 3;
-        uint32_t bits = 0;
-
-        for (size_t k = 0; k < 3; k++)
-            bits = bits << 8 | (k < n ? d->payload.data[i + k] : 0);
-        for (size_t k = 0; k < 4; k++)
-            buf_byte(&out, k <= n ? (uint8_t)digits[bits >> (18 - 6 * k) & 63] : '=');
-    }
+    base64_print(&out, d->payload, BASE64_STANDARD);
     value = json_stringn((const char *)out.data, out.len);
     buf_deinit(&out);
     return value;

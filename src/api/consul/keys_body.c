@@ -2,6 +2,7 @@
 
 #include "api/consul/consul_json.h"
 #include "api/consul/consul_keys.h"
+#include "base/base64.h"
 
 #include <string.h>
 
@@ -122,52 +123,17 @@ static int take_verb(struct consul_reader *r, json_t *kv, struct key_op *ret)
                             "delete-cas");
 }
 
-static int digit(uint8_t c)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const char *at = c ? strchr(digits, c) : NULL;
-
-    return at ? (int)(at - digits) : -1;
-}
-
-/* RFC 4648, with its padding. */
-static int read_base64(struct consul_reader *r, struct bytes text, struct bytes *ret)
-{
-    uint8_t *out = arena_alloc(r->mem, text.len / 4 * 3 + 1);
-    size_t len = 0;
-
-    for (size_t i = 0; i < text.len; i += 4) {
-        uint32_t group = 0;
-        unsigned pad = 0;
-
-        for (unsigned k = 0; k < 4; k++) {
-            uint8_t c = i + k < text.len ? text.data[i + k] : 0;
-            int d = digit(c);
-
-            pad += c == '=';
-            if ((d < 0 && c != '=') || (d >= 0 && pad) || pad > 2)
-                return consul_refuse(r, "Value must be base64");
-            group = group << 6 | (d < 0 ? 0u : (uint32_t)d);
-        }
-        if (pad && i + 4 < text.len)
-            return consul_refuse(r, "Value must be base64");
-        for (unsigned k = 0; k < 3 - pad; k++)
-            out[len++] = (uint8_t)(group >> (16 - 8 * k));
-    }
-    *ret = bytes_of(out, len);
-    return 0;
-}
-
 static int take_value(struct consul_reader *r, json_t *kv, struct key_op *ret)
 {
     json_t *value = consul_value(kv, "Value");
 
     if (!value)
         return 0;
-    if (!json_is_string(value))
+    struct bytes text = bytes_of(json_string_value(value), json_string_length(value));
+
+    if (!json_is_string(value) ||
+        !base64_read_copy(&ret->value, text, BASE64_ANY_LAST_BITS, r->mem))
         return consul_refuse(r, "Value must be base64");
-    if (read_base64(r, bytes_of(json_string_value(value), json_string_length(value)), &ret->value))
-        return 1;
     return ret->value.len > KEY_OP_VALUE_MAX ? consul_refuse(r, "a value is limited to 512 KiB")
                                              : 0;
 }

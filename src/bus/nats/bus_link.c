@@ -1,9 +1,9 @@
 /* Requests to JetStream, and messages that streams are to keep. */
 #include "bus/nats/bus_link.h"
+#include "base/base64.h"
 #include "bus/server/bus_growing.h"
 #include "cmd/kith/ask.h"
 
-#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -320,13 +320,11 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
 
 static struct bytes from_base64(const json_t *text, struct arena *mem)
 {
-    size_t len = json_string_length(text), size = 0;
-    uint8_t *ret = arena_alloc(mem, len + 1);
+    struct bytes encoded = bytes_of(json_string_value(text), json_string_length(text)), ret = {0};
 
-    if (!len || sodium_base642bin(ret, len, json_string_value(text), len, NULL, &size, NULL,
-                                  sodium_base64_VARIANT_ORIGINAL))
-        return (struct bytes){0};
-    return bytes_of(ret, size);
+    if (encoded.len)
+        (void)base64_read_copy(&ret, encoded, BASE64_STANDARD, mem);
+    return ret;
 }
 
 void bus_trace_write(struct buf *headers, struct traceparent trace)

@@ -1,6 +1,7 @@
 #include "bus/nats/nats.h"
 
 #include "auth/bus_keys.h"
+#include "base/base64.h"
 #include "base/mem.h"
 #include "bus/nats/nats_inbox.h"
 #include "bus/nats/nats_socket.h"
@@ -12,7 +13,6 @@
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 #include <jansson.h>
-#include <sodium.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -408,8 +408,6 @@ static int read_info(struct nats *n, struct buf *nonce, struct bytes text)
 static int introduce(struct nats *n, struct bytes key, struct bytes nonce)
 {
     uint8_t signature[KEYS_SIGNATURE_BYTES];
-    char text[sodium_base64_ENCODED_LEN(KEYS_SIGNATURE_BYTES,
-                                        sodium_base64_VARIANT_URLSAFE_NO_PADDING)];
     struct sign_pair pair;
     struct key32 seed;
 
@@ -417,14 +415,14 @@ static int introduce(struct nats *n, struct bytes key, struct bytes nonce)
         return lost(n, "the key is not an nkey seed (SU...)", "");
     keys_sign_pair(&pair, &seed);
     keys_sign_plain(signature, nonce, &pair);
-    sodium_bin2base64(text, sizeof(text), signature, sizeof(signature),
-                      sodium_base64_VARIANT_URLSAFE_NO_PADDING);
     buf_reset(&n->out);
     buf_str(&n->out, "CONNECT {\"verbose\":false,\"pedantic\":false,\"tls_required\":true,"
                      "\"headers\":true,\"no_responders\":true,\"protocol\":1,\"lang\":\"c\","
                      "\"name\":\"kith\",\"version\":\"" KITH_VERSION "\",\"nkey\":\"");
     bus_keys_print(&n->out, &pair.public_key, /* is_seed= */ false);
-    buf_printf(&n->out, "\",\"sig\":\"%s\"}\r\nSUB %s.> 1\r\nPING\r\n", text, n->inbox.name);
+    buf_str(&n->out, "\",\"sig\":\"");
+    base64_print(&n->out, bytes_of(signature, sizeof(signature)), BASE64_URL);
+    buf_printf(&n->out, "\"}\r\nSUB %s.> 1\r\nPING\r\n", n->inbox.name);
     keys_wipe(&pair, sizeof(pair));
     keys_wipe(&seed, sizeof(seed));
     return 0;

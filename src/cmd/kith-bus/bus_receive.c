@@ -1,4 +1,5 @@
 /* `kith receive`: prints the messages that a queue or stream has, and goes on with another server when one is lost. */
+#include "base/base64.h"
 #include "base/mem.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
@@ -61,21 +62,15 @@ static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tr
 {
     json_t *o = json_pack("{s:o, s:I, s:o}", "subject", object_text(m->subject), "seq",
                           (json_int_t)m->seq, "at", object_text(m->time));
-    size_t room = sodium_base64_ENCODED_LEN(m->payload.len, sodium_base64_VARIANT_ORIGINAL);
 
     if (tries)
         json_object_set_new(o, "tries", json_integer((json_int_t)tries));
     if (m->headers.len)
         json_object_set_new(o, "headers", headers_object(m->headers));
-    if (wire_text_ok(m->payload)) {
+    if (wire_text_ok(m->payload))
         json_object_set_new(o, "payload", object_text(m->payload));
-    } else {
-        char *text = arena_alloc(&k->mem, room);
-
-        sodium_bin2base64(text, room, m->payload.data, m->payload.len,
-                          sodium_base64_VARIANT_ORIGINAL);
-        json_object_set_new(o, "payload_base64", json_string(text));
-    }
+    else
+        json_object_set_new(o, "payload_base64", json_string(base64_text(&k->mem, m->payload)));
     view_json_write(&k->out, o, JSON_COMPACT);
     buf_byte(&k->out, '\n');
     json_decref(o);

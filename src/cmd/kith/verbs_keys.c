@@ -1,4 +1,5 @@
 /* The commands of the key-value store. */
+#include "base/base64.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/terminal.h"
@@ -7,7 +8,6 @@
 #include "wire/gen/key.h"
 
 #include <errno.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -31,10 +31,8 @@ static const struct keys_changed *request(struct kith *k, enum key_op_kind kind,
 
 static json_t *describe(struct kith *k, const struct key_info *info)
 {
-    size_t size = sodium_base64_ENCODED_LEN(info->value.len, sodium_base64_VARIANT_ORIGINAL);
     const uint8_t *data = info->value.len ? info->value.data : (const uint8_t *)"";
-    const char *encoded = sodium_bin2base64(arena_alloc(&k->mem, size), size, data, info->value.len,
-                                            sodium_base64_VARIANT_ORIGINAL);
+    const char *encoded = base64_text(&k->mem, info->value);
 
     return json_pack("{s:o, s:o?, s:s}", "key", object_text(info->key), "value",
                      json_stringn((const char *)data, info->value.len), "value_base64", encoded);

@@ -1,12 +1,12 @@
 #include "daemon/acme/name_check.h"
 
+#include "base/base64.h"
 #include "base/hostport.h"
 #include "base/ipaddr.h"
 #include "daemon/acme/pem.h"
 #include "daemon/supervise/spawn.h"
 #include "os/clock.h"
 #include "os/listen.h"
-#include "pki/base64url.h"
 #include "runtime/root_env.h"
 #include "store/identity.h"
 
@@ -49,7 +49,7 @@ void name_check_start(struct name_check *c, const struct effect_acme *task, stru
     *c = (struct name_check){
         .task = task, .http = http, .output_fd = -1, .until_us = clock_now_us() + NAME_CHECK_TIME};
     identity_random(random, sizeof random);
-    base64url_print(&c->token, bytes_of(random, sizeof random));
+    base64_print(&c->token, bytes_of(random, sizeof random), BASE64_URL);
     if (fd >= 0 &&
         spawn_joined(&child, argv, root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
                      (int[]){fd, fd, fd}) == 0) {

@@ -1,7 +1,7 @@
 #include "daemon/acme/pem.h"
 
+#include "base/base64.h"
 #include "calendar/civil.h"
-#include "pki/base64url.h"
 #include "pki/keys.h"
 #include "wire/ingress_names.h"
 #include "wire/text.h"
@@ -51,7 +51,7 @@ static void print_coordinate(struct buf *out, gnutls_datum_t *number)
     uint8_t fixed[COORDINATE_BYTES] = {0};
     size_t len = number->size < sizeof fixed ? number->size : sizeof fixed;
     memcpy(fixed + sizeof fixed - len, number->data + number->size - len, len);
-    base64url_print(out, bytes_of(fixed, sizeof fixed));
+    base64_print(out, bytes_of(fixed, sizeof fixed), BASE64_URL);
     gnutls_free(number->data);
 }
 
@@ -70,7 +70,7 @@ static int take_thumbprint(struct acme_result *ret, gnutls_x509_privkey_t key, s
     buf_str(&text, "\"}");
     crypto_hash_sha256(hash, text.data, text.len);
     buf_reset(&text);
-    base64url_print(&text, bytes_of(hash, sizeof hash));
+    base64_print(&text, bytes_of(hash, sizeof hash), BASE64_URL);
     ret->thumbprint = arena_bytes(mem, buf_bytes(&text));
     buf_deinit(&text);
     return 0;

@@ -1,11 +1,11 @@
 #include "earn/daemon/earn_api.h"
 
+#include "base/base64.h"
 #include "earn/raw_json.h"
 #include "os/file.h"
 #include "state/hash.h"
 
 #include <inttypes.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,14 +95,8 @@ long api_ask(struct api *a, const char *method, struct bytes body, const char *p
 
 static void decode_value(struct buf *ret, const json_t *entry)
 {
-    const char *text = text_in(entry, "Value");
-    size_t len = strlen(text);
-
     buf_reset(ret);
-    buf_reserve(ret, len + 1);
-    if (sodium_base642bin(ret->data, len + 1, text, len, NULL, &ret->len, NULL,
-                          sodium_base64_VARIANT_ORIGINAL) != 0)
-        buf_reset(ret);
+    (void)base64_read(ret, bytes_str(text_in(entry, "Value")), BASE64_STANDARD);
 }
 
 int key_get(struct api *a, const char *name, struct buf *ret, uint64_t *ret_index)

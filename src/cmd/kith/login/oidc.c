@@ -1,8 +1,8 @@
 #include "cmd/kith/login/oidc.h"
 
+#include "base/base64.h"
 #include "cmd/kith/ask.h"
 #include "oidc/issuer.h"
-#include "pki/base64url.h"
 #include "pki/keys.h"
 #include "store/identity.h"
 
@@ -59,7 +59,7 @@ static void draw(struct buf *out)
     uint8_t drawn[32];
 
     identity_random(drawn, sizeof(drawn));
-    base64url_print(out, bytes_of(drawn, sizeof(drawn)));
+    base64_print(out, bytes_of(drawn, sizeof(drawn)), BASE64_URL);
 }
 
 static int listen_here(struct flow *f)
@@ -87,7 +87,7 @@ static void write_question(struct flow *f, struct buf *url)
     json_array_foreach(json_object_get(f->issuer, "scopes"), i, one)
         buf_printf(&scope, " %s", json_is_string(one) ? json_string_value(one) : "");
     crypto_hash_sha256(hash, f->verifier.data, f->verifier.len);
-    base64url_print(&challenge, bytes_of(hash, sizeof(hash)));
+    base64_print(&challenge, bytes_of(hash, sizeof(hash)), BASE64_URL);
     buf_str(url, oidc_text(f->says, "authorization_endpoint"));
     if (!strchr(buf_cstr(url), '?'))
         buf_byte(url, '?');
