@@ -105,7 +105,7 @@ endif
 # A folder's meson.build makes static_library('kith_FOLDER') and declares kith_FOLDER_dep; src/base shows how.
 folders = [
     'base',                                                                   # layer 1
-    'wire', 'graph', 'balance', 'metrics/store', 'calendar', 'bus/wire',      # layer 2
+    'wire', 'graph', 'balance', 'metrics/store', 'calendar', 'bus/wire', 'regex', # layer 2
     'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', 'network', # layer 3
     'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
     'os', 'store', 'spec', 'view', 'query', 'bus/replicator',                 # layer 5

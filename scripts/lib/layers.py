@@ -9,7 +9,7 @@ SKIPPED = 77
 # Layer of each directory under src/. An include goes only to a lower one.
 LAYERS = {
     "base": 1,
-    "wire": 2, "graph": 2, "balance": 2, "metrics/store": 2, "calendar": 2, "bus/wire": 2,
+    "wire": 2, "graph": 2, "balance": 2, "metrics/store": 2, "calendar": 2, "bus/wire": 2, "regex": 2,
     "pki": 3, "auth": 3, "audit": 3, "state": 3, "metrics/forecast": 3, "bus/rules": 3, "flags": 3, "jsonschema": 3,
     "network": 3,
     "gossip": 4, "control": 4, "mesh": 4, "bus/rpc": 4, "earn": 4,

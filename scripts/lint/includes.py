@@ -13,9 +13,9 @@ EVERYWHERE = {"uthash", "bsd"}
 LIBRARIES = {
     "base": {"arpa"}, "wire": {"msgpack"}, "balance": {"stdatomic"},
     "pki": {"sodium", "arpa"}, "auth": {"sodium", "arpa"}, "audit": {"sodium"}, "state": {"sodium"}, "metrics/forecast": {"math"},
-    "jsonschema": {"jansson", "pcre2", "float"},
+    "jsonschema": {"jansson", "float"}, "regex": {"pcre2"},
     "gossip": {"zstd"}, "bus/rpc": {"jansson"},
-    "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"}, "query": {"pcre2"},
+    "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"},
     "compose": {"yaml", "jansson"}, "oidc": {"curl", "jansson"},
     "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},

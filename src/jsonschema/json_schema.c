@@ -28,7 +28,7 @@ struct schema_node *schema_node(const struct json_schema *s, const json_t *json)
                      &(struct schema_node){.json = json});
 }
 
-const struct json_pattern *schema_pattern(const struct json_schema *s, struct bytes text)
+const struct regex *schema_pattern(const struct json_schema *s, struct bytes text)
 {
     return TREE_FIND(regex_tree, (struct regex_tree *)(uintptr_t)&s->patterns,
                      &(struct schema_regex){.text = text})
@@ -112,7 +112,7 @@ static bool add_pattern(struct json_schema *s, const struct schema_node *node, s
 
     if (TREE_FIND(regex_tree, &s->patterns, &key))
         return true;
-    key.pattern = json_pattern_new(text, &wrong);
+    key.pattern = regex_javascript_new(text, &wrong);
     if (!key.pattern)
         buf_printf(why, "#%s: the pattern \"" BYTES_FMT "\": %s", node->place, BYTES_ARG(text),
                    buf_cstr(&wrong));
@@ -249,7 +249,7 @@ void json_schema_free(struct json_schema *s)
     if (!s)
         return;
     TREE_FOREACH (r, regex_tree, &s->patterns)
-        json_pattern_free(r->pattern);
+        regex_javascript_free(r->pattern);
     arena_deinit(&s->mem);
     json_decref(s->all);
     json_decref(s->meta[0]);

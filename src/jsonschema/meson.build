@@ -1,7 +1,6 @@
 # JSON Schema: validation and compatibility checks.
 kith_jsonschema_sources = files(
     'json_exact.c',
-    'json_pattern.c',
     'json_schema.c',
     'json_value.c',
     'schema_change.c',
@@ -13,7 +12,7 @@ kith_jsonschema_sources = files(
     'schema_text.c',
 )
 kith_jsonschema_deps = [
-    kith_base_dep, jansson, pcre2,
+    kith_base_dep, kith_regex_dep, jansson,
 ]
 kith_jsonschema = static_library(
     'kith_jsonschema',

@@ -29,7 +29,8 @@ static bool proves(struct proof *p, const json_t *old, const json_t *next);
 
 static bool finds(const struct json_schema *s, const char *pattern, const char *name)
 {
-    return json_pattern_find(schema_pattern(s, bytes_str(pattern)), bytes_str(name)) == 1;
+    return regex_find(schema_pattern(s, bytes_str(pattern)), bytes_str(name),
+                      SCHEMA_PATTERN_STEPS) == 1;
 }
 
 /* Whether some rule of the old one about members of this name sees to it. */

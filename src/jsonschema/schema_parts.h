@@ -9,8 +9,10 @@
  */
 #include "base/arena.h"
 #include "base/tree.h"
-#include "jsonschema/json_pattern.h"
 #include "jsonschema/json_schema.h"
+#include "regex/regex.h"
+
+#define SCHEMA_PATTERN_STEPS 100000u /* of one search for a pattern */
 
 struct schema_rule {
     const struct schema_keyword *keyword;
@@ -41,7 +43,7 @@ struct schema_name { /* "URI#ANCHOR", or "URI#" for the whole */
 
 struct schema_regex {
     struct bytes text;
-    struct json_pattern *pattern;
+    struct regex *pattern;
     TREE_ENTRY(schema_regex) by_text;
 };
 
@@ -68,7 +70,7 @@ struct json_schema {
 bool schema_add(struct json_schema *s, const json_t *json, const char *base, const char *place,
                 struct buf *why);
 struct schema_node *schema_node(const struct json_schema *s, const json_t *json); /* or NULL */
-const struct json_pattern *schema_pattern(const struct json_schema *s, struct bytes text);
+const struct regex *schema_pattern(const struct json_schema *s, struct bytes text);
 
 /* ---- schema_names.c ---- */
 

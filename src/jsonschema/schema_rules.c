@@ -129,7 +129,7 @@ static bool at_least(look *at, rule *r)
 /* Whether it is found; a search that takes too long ends it all. */
 static bool finds(look *at, struct bytes pattern, struct bytes text)
 {
-    int found = json_pattern_find(schema_pattern(at->run->schema, pattern), text);
+    int found = regex_find(schema_pattern(at->run->schema, pattern), text, SCHEMA_PATTERN_STEPS);
 
     if (found < 0) {
         at->run->quiet = 0;

@@ -1,14 +1,14 @@
-# Layer 5: prepared queries, and regular expressions that clients send. Sees PCRE2.
+# Layer 5: prepared queries.
 kith_query = static_library(
     'kith_query',
-    files('query_pattern.c', 'query.c'),
+    files('query.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_base_dep, kith_wire_dep, pcre2],
+    dependencies: [kith_base_dep, kith_wire_dep, kith_regex_dep],
 )
 kith_query_dep = declare_dependency(
     link_with: kith_query,
     include_directories: kith_inc,
-    dependencies: [kith_base_dep, kith_wire_dep, pcre2],
+    dependencies: [kith_base_dep, kith_wire_dep, kith_regex_dep],
 )

@@ -1,7 +1,7 @@
 #include "query/query.h"
 
 #include "base/buf.h"
-#include "query/query_pattern.h"
+#include "regex/regex.h"
 
 #include <string.h>
 #include <strings.h>
@@ -10,7 +10,7 @@
 
 struct rendering {
     struct bytes name, prefix;
-    const struct query_pattern *pattern; /* it fits the name; NULL: there is none that does */
+    const struct regex *pattern; /* it fits the name; NULL: there is none that does */
     struct arena *mem;
 };
 
@@ -26,8 +26,8 @@ static bool value_of(const struct rendering *r, struct bytes what, struct bytes 
         *ret = bytes_of(r->name.data + r->prefix.len, r->name.len - r->prefix.len);
     else if (what.len == strlen("match(0)") && bytes_starts(what, bytes_str("match(")) &&
              what.data[6] >= '0' && what.data[6] <= '9' && what.data[7] == ')')
-        *ret = r->pattern ? query_pattern_group(r->pattern, r->name, what.data[6] - '0')
-                          : (struct bytes){0};
+        *ret =
+            r->pattern ? regex_group(r->pattern, r->name, what.data[6] - '0') : (struct bytes){0};
     else
         return false;
     return true;
@@ -73,11 +73,11 @@ struct prepared_query query_for(const struct prepared_query *q, struct bytes nam
                                 struct arena *mem)
 {
     struct prepared_query ret = *q;
-    const struct query_pattern *pattern = q->regexp.len ? query_pattern_new(q->regexp, mem) : NULL;
+    const struct regex *pattern = q->regexp.len ? regex_compile(q->regexp, mem) : NULL;
 
     if (!q->template || name.len < q->name.len)
         return ret;
-    if (pattern && query_pattern_find(pattern, name, QUERY_STEPS) != 1)
+    if (pattern && regex_find(pattern, name, QUERY_STEPS) != 1)
         pattern = NULL;
     struct rendering r = {name, bytes_of(name.data, q->name.len), pattern, mem};
 
@@ -91,7 +91,7 @@ const char *query_fault(const struct prepared_query *q, struct arena *mem)
 {
     if (q->regexp.len && !q->template)
         return "a Regexp requires a Template";
-    if (q->regexp.len && !query_pattern_new(q->regexp, mem))
+    if (q->regexp.len && !regex_compile(q->regexp, mem))
         return "the Regexp is not a valid regular expression";
     return NULL;
 }

@@ -2,7 +2,7 @@
 
 #include "base/bracket.h"
 #include "http/target.h"
-#include "query/query_pattern.h"
+#include "regex/regex.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -257,7 +257,7 @@ static int parse_matches(struct parser *p, const struct token *selector, struct 
     f->spoiled = p->spoiled;
     if (select_by(p, selector, f) || take_value(p, f))
         return 1;
-    f->pattern = query_pattern_new(f->value, p->mem);
+    f->pattern = regex_compile(f->value, p->mem);
     return f->pattern ? 0 : refuse(p, "the regular expression is invalid or too long");
 }
 

@@ -15,7 +15,7 @@ struct filter {
     struct bytes names[FILTER_NAMES_MAX];
     unsigned names_n;
     struct bytes value;
-    const struct query_pattern *pattern;
+    const struct regex *pattern;
     bool *spoiled;
 };
 

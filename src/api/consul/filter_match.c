@@ -1,7 +1,7 @@
 #include "api/consul/filter_internal.h"
 
 #include "http/target.h"
-#include "query/query_pattern.h"
+#include "regex/regex.h"
 
 #include <string.h>
 
@@ -51,7 +51,7 @@ static bool is_matched(const struct filter *f, const json_t *value)
 {
     int found = *f->spoiled || !json_is_string(value)
                     ? 0
-                    : query_pattern_find(f->pattern, text_of(value), FILTER_MATCH_STEPS);
+                    : regex_find(f->pattern, text_of(value), FILTER_MATCH_STEPS);
 
     *f->spoiled = *f->spoiled || found < 0;
     return found > 0;

@@ -1,7 +1,7 @@
 #include "daemon/logs/log_search.h"
 
 #include "os/clock.h"
-#include "query/query_pattern.h"
+#include "regex/regex.h"
 #include "runtime/outlog_reader.h"
 #include "view/rfc3339.h"
 
@@ -15,7 +15,7 @@
 struct search {
     const struct effect_read_log *request;
     const struct log_query *query;
-    const struct query_pattern *pattern;
+    const struct regex *pattern;
     struct outlog_reader reader;
     struct event_log_read *answer;
     struct arena *mem;
@@ -109,7 +109,7 @@ static bool is_selected(struct search *s, const struct log_record *r)
         (exact_time && r->time_ms < s->request->since_ms) ||
         (s->query->until_ms && r->time_ms > s->query->until_ms))
         return false;
-    int found = s->pattern ? query_pattern_find(s->pattern, r->text, LOG_SEARCH_LINE_STEPS) : 1;
+    int found = s->pattern ? regex_find(s->pattern, r->text, LOG_SEARCH_LINE_STEPS) : 1;
 
     if (found < 0) {
         s->answer->why = bytes_str("the expression takes too many steps on one line: simplify it");
@@ -220,7 +220,7 @@ void log_search(const char *dir, const struct effect_read_log *request, struct e
     struct search s = {.request = request, .query = q, .answer = ret, .mem = mem};
     const char *why;
 
-    if (q->grep.len && (s.pattern = query_pattern_for_lines(q->grep, mem, &why)) == NULL) {
+    if (q->grep.len && (s.pattern = regex_for_lines(q->grep, mem, &why)) == NULL) {
         ret->why = bytes_str(arena_printf(mem, "grep: not a regular expression: %s", why));
         ret->bad_query = true;
         return;
