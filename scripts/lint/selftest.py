@@ -21,6 +21,7 @@ import openapi
 import pages
 import permissions
 import ports
+import processes
 import protocol
 import scenarios
 import scripts
@@ -219,6 +220,16 @@ def function(lines):
 def function_too_long(root):
     plant(root, "src/base/a.c", function(80) + "\nstatic " + function(81))
     only(functions.check(root, ""), "src/base/a.c:82", "81 lines")
+
+
+@case
+def process_created_elsewhere(root):
+    plant(root, "src/os/a.c", '/* fork()\n */ char *s = "fork()";\nint a = spawn_fork(0);\n')
+    assert processes.check(root, {}) == []
+    only(processes.check(root, {"src/os/a.c": "why"}), "src/os/a.c", "remove it")
+    plant(root, "src/os/a.c", "/*\n */\nint a = fork();\n")
+    only(processes.check(root, {}), "src/os/a.c:3", "fork()")
+    assert processes.check(root, {"src/os/a.c": "why"}) == []
 
 
 @case

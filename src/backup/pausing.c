@@ -3,10 +3,10 @@
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/procfs.h"
+#include "os/spawn.h"
 #include "runtime/rundir.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
@@ -130,7 +130,7 @@ bool pausing_begin(struct pausing *ret, struct backup_job *job)
     if (!job->order.instances_n)
         return true;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0 ||
-        (ret->guard = fork()) < 0)
+        (ret->guard = spawn_fork(/* death_signal= */ 0)) < 0)
         return backup_job_fail(job, "cannot start a process: %s", strerror(errno));
     if (ret->guard == 0) {
         close(pair[0]);

@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "os/clock.h"
 #include "os/procfs.h"
+#include "os/spawn.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -23,24 +23,35 @@
 
 enum { OUTPUT, ERRORS, STREAMS };
 
-static void become(const struct subprocess *p, pid_t parent, int pipes[STREAMS][2])
+static void limit_writes(const void *arg)
 {
-    enum { KEPT_INPUT = 3, KEPT_OUTPUT, ABOVE };
-    int input = p->keeps_streams ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, ABOVE) : -1;
-    int output = p->keeps_streams ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, ABOVE) : -1;
+    const struct subprocess *p = arg;
 
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() == parent && (!p->input || dup2(p->input, STDIN_FILENO) >= 0) &&
-        (p->passes_output || dup2(pipes[OUTPUT][1], STDOUT_FILENO) >= 0) &&
-        dup2(pipes[ERRORS][1], STDERR_FILENO) >= 0 && (!p->cwd || chdir(p->cwd) == 0) &&
-        (!p->keeps_streams || (dup2(input, KEPT_INPUT) >= 0 && dup2(output, KEPT_OUTPUT) >= 0))) {
-        if (p->writable && !write_limit_apply(p->writable)) {
-            dprintf(STDERR_FILENO, "cannot confine %s: %s\n", p->argv[0], strerror(errno));
-            _exit(1);
-        }
-        execvpe(p->argv[0], (char *const *)(uintptr_t)p->argv, p->env ? p->env : environ);
+    if (p->writable && !write_limit_apply(p->writable)) {
+        dprintf(STDERR_FILENO, "cannot confine %s: %s\n", p->argv[0], strerror(errno));
+        _exit(1);
     }
-    _exit(SUBPROCESS_ABSENT);
+}
+
+/* Returns 0 or an errno. */
+static int start_subprocess(pid_t *ret, const struct subprocess *p, int pipes[STREAMS][2])
+{
+    if (pipe2(pipes[OUTPUT], O_CLOEXEC) != 0 || pipe2(pipes[ERRORS], O_CLOEXEC) != 0)
+        return errno;
+    struct spawn_plan plan = {
+        .argv = p->argv,
+        .env = p->env,
+        .cwd = p->cwd,
+        .fds = {p->input ? p->input : SPAWN_INHERIT,
+                p->passes_output ? SPAWN_INHERIT : pipes[OUTPUT][1], pipes[ERRORS][1], STDIN_FILENO,
+                STDOUT_FILENO},
+        .fds_n = p->keeps_streams ? 5 : 3,
+        .death_signal = SIGKILL,
+        .before_exec = limit_writes,
+        .arg = p,
+    };
+
+    return spawn_start(ret, &plan);
 }
 
 /* False: there is nothing to read now. */
@@ -96,14 +107,11 @@ int subprocess_run(struct subprocess *p, struct arena *mem)
     struct pollfd fds[STREAMS + 1];
     struct buf texts[STREAMS] = {{0}};
     struct process child = {.pidfd = -1};
-    pid_t parent = getpid(), pid = -1;
+    pid_t pid = -1;
+    int error = start_subprocess(&pid, p, pipes);
 
-    if (pipe2(pipes[OUTPUT], O_CLOEXEC) == 0 && pipe2(pipes[ERRORS], O_CLOEXEC) == 0)
-        pid = fork();
-    if (pid == 0)
-        become(p, parent, pipes);
-    if (pid < 0)
-        buf_printf(&texts[ERRORS], "cannot start it: %s", strerror(errno));
+    if (error)
+        buf_printf(&texts[ERRORS], "cannot start it: %s", strerror(error));
     else
         (void)process_open(&child, pid, /* start_time= */ 0);
     for (int i = 0; i < STREAMS; i++) {
@@ -112,7 +120,7 @@ int subprocess_run(struct subprocess *p, struct arena *mem)
         fds[i] = (struct pollfd){.fd = pipes[i][0], .events = POLLIN};
     }
     fds[STREAMS] = (struct pollfd){.fd = child.pidfd, .events = POLLIN};
-    p->status = pid < 0 ? 1 : follow(p, pid, fds, texts);
+    p->status = error ? 1 : follow(p, pid, fds, texts);
     p->output = arena_bytes(mem, buf_bytes(&texts[OUTPUT]));
     p->errors = arena_str(mem, buf_bytes(&texts[ERRORS]));
     process_close(&child);

@@ -2,9 +2,9 @@
 #define KITH_BACKUP_SUBPROCESS_H
 /* Runs a program to its end and keeps its output. It dies with its caller. */
 #include "base/arena.h"
-#include "base/time.h"
+#include "os/spawn.h"
 
-#define SUBPROCESS_ABSENT    127
+#define SUBPROCESS_ABSENT    SPAWN_ABSENT
 #define SUBPROCESS_TIMED_OUT (-1)
 #define SUBPROCESS_TOO_MUCH  (-2) /* it has printed more than `output_max` */
 

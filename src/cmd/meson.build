@@ -21,6 +21,7 @@ run_parts = files(
     '../os/clock.c',
     '../os/logfmt.c',
     '../os/procfs.c',
+    '../os/spawn.c',
     '../wire/codec.c',
     '../wire/image_reference.c',
     '../wire/print.c',
@@ -362,7 +363,7 @@ programs += {'kith-sim': {
         'kith-sim/sim_report.c',
         'kith-sim/sim_scenario.c',
     ),
-    'deps': [kith_sim_dep, kith_spec_dep, source_root_dep],
+    'deps': [kith_sim_dep, kith_os_dep, kith_spec_dep, source_root_dep],
 }}
 
 # What of it has faults to plant: every file that says PLANTED (src/base/plant.h).

@@ -2,14 +2,13 @@
 
 #include "base/ipaddr.h"
 #include "os/logfmt.h"
+#include "os/spawn.h"
 #include "wire/codec.h"
 #include "wire/registry_login.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <sodium.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -65,7 +64,6 @@ static void start(struct inspection *x, bool config, struct arena *mem)
     const char *platform = image->platforms_n ? arena_str(mem, image->platforms[0]) : NULL;
     const char *argv[12] = {"skopeo", arena_printf(mem, "--command-timeout=%us", x->timeout_s),
                             "--override-os=linux"};
-    posix_spawn_file_actions_t actions;
     size_t n = 3;
 
     if (platform) /* this machine's own architecture may not be among them */
@@ -79,16 +77,9 @@ static void start(struct inspection *x, bool config, struct arena *mem)
     argv[n] = source_of(image, mem);
     x->out = memfd_create("skopeo-out", MFD_CLOEXEC);
     x->err = memfd_create("skopeo-err", MFD_CLOEXEC);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    int error = x->out < 0 || x->err < 0 ? errno : 0;
+    struct spawn_plan plan = {.argv = argv, .fds = {SPAWN_NULL, x->out, x->err}, .fds_n = 3};
+    int error = x->out < 0 || x->err < 0 ? errno : spawn_start(&x->pid, &plan);
 
-    if (!error) {
-        posix_spawn_file_actions_adddup2(&actions, x->out, STDOUT_FILENO);
-        posix_spawn_file_actions_adddup2(&actions, x->err, STDERR_FILENO);
-        error = posix_spawnp(&x->pid, argv[0], &actions, NULL, (char *const *)argv, environ);
-    }
-    posix_spawn_file_actions_destroy(&actions);
     if (error)
         x->failure = error == ENOENT ? "skopeo is not installed on this machine: install it"
                                      : arena_printf(mem, "cannot run skopeo: %s", strerror(error));

@@ -1,23 +1,21 @@
 #include "image/image_tool.h"
 
 #include "os/clock.h"
+#include "os/spawn.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <ftw.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define LOOK_MS    250 /* how often the folder is measured, at most; */
 #define LOOK_SHARE 10  /* and for one part in so many of the time */
-#define NO_PROGRAM 127
 
 /* ---- the folder ---- */
 
@@ -54,22 +52,6 @@ bool tool_has_room(const char *directory, uint64_t bytes)
 }
 
 /* ---- the program ---- */
-
-static _Noreturn void become(const struct tool *t, int said, pid_t parent)
-{
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent)
-        _exit(1);
-    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    dup2(null, 0);
-    dup2(null, 1);
-    dup2(said, 2);
-    execvp(t->argv[0], (char *const *)t->argv);
-    _exit(NO_PROGRAM);
-}
 
 struct reader {
     int fd;
@@ -139,7 +121,6 @@ static enum tool_end await(struct tool *t, struct reader *r, pid_t pid)
 {
     struct look look = {.moved_us = clock_now_us(), .told_us = clock_now_us()};
     enum tool_end end = TOOL_DONE;
-    int status = 0;
     while (end == TOOL_DONE) {
         struct pollfd fd = {.fd = r->fd, .events = POLLIN};
         if (poll(&fd, 1, LOOK_MS) > 0 && !read_lines(t, r))
@@ -148,37 +129,34 @@ static enum tool_end await(struct tool *t, struct reader *r, pid_t pid)
     }
     if (end != TOOL_DONE)
         kill(pid, SIGKILL);
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
+    int status = spawn_wait(pid);
     look.next_us = 0;
     if (end == TOOL_DONE) /* what it wrote last counts, too */
         end = look_at(t, &look);
     t->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     if (end != TOOL_DONE)
         return end;
-    if (WIFEXITED(status) && WEXITSTATUS(status) == NO_PROGRAM)
+    if (WIFEXITED(status) && WEXITSTATUS(status) == SPAWN_ABSENT)
         return TOOL_MISSING;
     return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? TOOL_DONE : TOOL_FAILED;
 }
 
 enum tool_end tool_run(struct tool *t)
 {
-    int said[2];
+    struct spawn_plan plan = {.argv = t->argv,
+                              .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_PIPE},
+                              .fds_n = 3,
+                              .sets_mask = true,
+                              .death_signal = SIGKILL};
+    struct reader reader = {0};
+    pid_t pid;
     t->said[0] = '\0';
-    if (pipe2(said, O_CLOEXEC) < 0) {
-        snprintf(t->said, sizeof t->said, "cannot create a pipe: %s", strerror(errno));
+    int error = spawn_piped(&pid, &reader.fd, &plan);
+    if (error) {
+        snprintf(t->said, sizeof t->said, "cannot fork: %s", strerror(error));
         return TOOL_FAILED;
     }
-    pid_t parent = getpid(), pid = fork();
-    if (pid == 0)
-        become(t, said[1], parent);
-    close(said[1]);
-    struct reader reader = {.fd = said[0]};
-    enum tool_end end = TOOL_FAILED;
-    if (pid > 0)
-        end = await(t, &reader, pid);
-    else
-        snprintf(t->said, sizeof t->said, "cannot fork: %s", strerror(errno));
-    close(said[0]);
+    enum tool_end end = await(t, &reader, pid);
+    close(reader.fd);
     return end;
 }

@@ -1,11 +1,11 @@
 #include "image/image_work.h"
 
 #include "os/file.h"
+#include "os/spawn.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -35,15 +35,6 @@ bool image_work_fail(struct image_work *w, const char *format, ...)
 
 /* ---- the directory ---- */
 
-static int wait_for(pid_t pid)
-{
-    int status = -1;
-
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        continue;
-    return status;
-}
-
 /* Only with calls that a signal handler may make. */
 static void remove_directory(const char *path)
 {
@@ -54,7 +45,7 @@ static void remove_directory(const char *path)
         _exit(1);
     }
     if (pid > 0)
-        (void)wait_for(pid);
+        (void)spawn_wait(pid);
 }
 
 /* The handler was reset, so a second signal ends the wait for a program that ignores the first. */
@@ -63,7 +54,7 @@ static void on_signal(int number)
     const struct image_work *w = current;
 
     if (running > 0 && kill(running, SIGTERM) == 0)
-        (void)wait_for(running);
+        (void)spawn_wait(running);
     remove_directory(w->directory);
     if (w->interrupted && write(STDERR_FILENO, w->interrupted, strlen(w->interrupted)) < 0)
         _exit(1);
@@ -133,22 +124,25 @@ static char **environment_with(const char *const *variables, struct arena *mem)
 /* Returns 0 or an errno. */
 static int spawn(pid_t *ret, const struct image_command *c, int out, int err, struct arena *mem)
 {
-    posix_spawn_file_actions_t actions;
+    int input = c->input ? open(c->input, O_RDONLY | O_CLOEXEC) : SPAWN_NULL;
 
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, c->input ? c->input : "/dev/null",
-                                     O_RDONLY, 0);
-    if (c->output)
-        posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, c->output,
-                                         O_WRONLY | O_CREAT | O_TRUNC, 0600);
-    else
-        posix_spawn_file_actions_adddup2(&actions, c->shown ? STDERR_FILENO : out, STDOUT_FILENO);
-    if (!c->shown)
-        posix_spawn_file_actions_adddup2(&actions, err, STDERR_FILENO);
-    int error = posix_spawnp(ret, c->argv[0], &actions, /* attributes= */ NULL,
-                             (char **)(uintptr_t)c->argv, environment_with(c->variables, mem));
+    if (input == -1)
+        return errno;
+    int output = c->output  ? open(c->output, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)
+                 : c->shown ? STDERR_FILENO
+                            : out;
+    int error = errno;
 
-    posix_spawn_file_actions_destroy(&actions);
+    if (output != -1)
+        error = spawn_start(
+            ret, &(struct spawn_plan){.argv = c->argv,
+                                      .env = environment_with(c->variables, mem),
+                                      .fds = {input, output, c->shown ? SPAWN_INHERIT : err},
+                                      .fds_n = 3});
+    if (c->input)
+        close(input);
+    if (c->output && output != -1)
+        close(output);
     return error;
 }
 
@@ -177,7 +171,7 @@ bool image_work_run(struct image_work *w, struct image_command *c)
 
     if (!error) {
         running = pid;
-        status = wait_for(pid);
+        status = spawn_wait(pid);
         running = 0;
     }
     const char *said = take_text(err, &w->mem);

@@ -1,4 +1,4 @@
-# Clocks, files, logging, sockets and libcurl, which is loaded on first use.
+# Clocks, files, logging, sockets, child processes and libcurl, which is loaded on first use.
 kith_os_sources = files(
     'clock.c',
     'curl_calls.c',
@@ -10,6 +10,7 @@ kith_os_sources = files(
     'logfmt.c',
     'procfs.c',
     'resolve.c',
+    'spawn.c',
     'tcp.c',
 )
 kith_os_deps = [

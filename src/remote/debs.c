@@ -1,14 +1,13 @@
 #include "remote/debs.h"
 
+#include "os/spawn.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define FORMAT    "--showformat=${Package} ${Architecture} ${Version} ${Kith-Build}"
@@ -31,29 +30,13 @@ static const char repack[] =
 /* Appends standard output and standard error. */
 static bool run(const char *const *argv, struct buf *output)
 {
-    posix_spawn_file_actions_t actions;
-    int ends[2], status = -1;
-    char chunk[4096];
-    pid_t pid;
+    struct spawn_plan plan = {
+        .argv = argv, .fds = {SPAWN_INHERIT, SPAWN_PIPE, SPAWN_PIPE}, .fds_n = 3};
+    struct spawn_result r = spawn_capture(output, &plan, SIZE_MAX, /* timeout_us= */ 0);
 
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return false;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDERR_FILENO);
-    int error =
-        posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv, environ);
-
-    posix_spawn_file_actions_destroy(&actions);
-    close(ends[1]);
-    for (ssize_t n; (n = read(ends[0], chunk, sizeof(chunk))) > 0;)
-        buf_append(output, chunk, (size_t)n);
-    close(ends[0]);
-    if (error)
-        buf_printf(output, "cannot run %s: %s", argv[0], strerror(error));
-    else
-        waitpid(pid, &status, 0);
-    return status == 0;
+    if (r.error)
+        buf_printf(output, "cannot run %s: %s", argv[0], strerror(r.error));
+    return r.status == 0;
 }
 
 static bool add(struct debs *all, const char *path, struct arena *mem, struct buf *why)

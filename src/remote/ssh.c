@@ -3,6 +3,7 @@
 #include "base/hostport.h"
 #include "base/ipaddr.h"
 #include "os/clock.h"
+#include "os/spawn.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -87,24 +87,29 @@ static void add(struct command_line *c, const char *option, const char *value)
         c->argv[c->n++] = value;
 }
 
-_Noreturn static void become_ssh(const struct command_line *c, int input, int output, int errors)
+static void report_missing_ssh(const void *arg)
 {
-    sigset_t blocked;
-
-    /* Ctrl-C is for kith, which may still need the connection. ssh exits when kith does. */
-    sigemptyset(&blocked);
-    sigaddset(&blocked, SIGINT);
-    sigaddset(&blocked, SIGQUIT);
-    sigprocmask(SIG_SETMASK, &blocked, NULL);
-    signal(SIGCHLD, SIG_DFL);
-    signal(SIGTERM, SIG_DFL);
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
-    dup2(input, STDIN_FILENO);
-    dup2(output, STDOUT_FILENO);
-    dup2(errors, STDERR_FILENO);
-    execvp("ssh", (char *const *)(uintptr_t)c->argv);
+    (void)arg;
     dprintf(STDERR_FILENO, "cannot run ssh (%s): install openssh-client\n", strerror(errno));
     _exit(SSH_FAILED);
+}
+
+/* Ctrl-C is for kith, which may still need the connection. ssh exits when kith does. Returns 0 or an errno. */
+static int start_ssh(pid_t *ret, const struct command_line *c, int input, int output, int errors)
+{
+    struct spawn_plan plan = {
+        .argv = c->argv,
+        .program = "ssh",
+        .fds = {input, output, errors},
+        .fds_n = 3,
+        .sets_mask = true,
+        .blocked = SPAWN_SIGNAL(SIGINT) | SPAWN_SIGNAL(SIGQUIT),
+        .defaults = SPAWN_SIGNAL(SIGCHLD) | SPAWN_SIGNAL(SIGTERM),
+        .death_signal = SIGTERM,
+        .exec_failed = report_missing_ssh,
+    };
+
+    return spawn_start(ret, &plan);
 }
 
 /* Completes the command line with the target. */
@@ -123,9 +128,7 @@ static struct ssh_session spawn(struct command_line *c, const struct ssh_target 
     add(c, "--", t->host);
     add(c, command, NULL);
     if (s.errors >= 0 && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0) {
-        s.pid = fork();
-        if (s.pid == 0)
-            become_ssh(c, input >= 0 ? input : pair[1], pair[1], s.errors);
+        errno = start_ssh(&s.pid, c, input >= 0 ? input : pair[1], pair[1], s.errors);
         s.fd = pair[0];
         close(pair[1]);
     }

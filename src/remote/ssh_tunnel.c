@@ -1,6 +1,7 @@
 #include "remote/ssh_tunnel.h"
 
 #include "base/mem.h"
+#include "os/spawn.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -8,7 +9,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -98,7 +98,6 @@ _Noreturn static void become_relay(int listener, int ssh, pid_t parent)
 
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
     dup2(listener, STDIN_FILENO);
     dup2(ssh, STDOUT_FILENO);
     closefrom(STDERR_FILENO); /* a copy of a pipe would keep its reader waiting */
@@ -127,7 +126,7 @@ static bool start_relay(struct ssh_tunnel *t)
 
     if (listener < 0)
         return false;
-    t->relay = fork();
+    t->relay = spawn_fork(SIGKILL);
     if (t->relay == 0)
         become_relay(listener, t->session.fd, parent);
     close(listener);

@@ -1,6 +1,7 @@
 #include "runner/child.h"
 #include "base/mem.h"
 #include "base/own_user.h"
+#include "os/spawn.h"
 #include "runner/fetch.h"
 #include "runner/handover.h"
 #include "runner/user.h"
@@ -148,7 +149,7 @@ int child_make_root_directory(const char *dir, char *why, size_t why_size)
 }
 
 /* exec() ends handlers, and what ignores a signal stays: SIGPIPE of this program, and two of libc's that posix_spawn()
- * leaves so, which sigaction() refuses. kithd has given back all others (spawn.c). */
+ * leaves so, which sigaction() refuses. kithd has given back all others (launcher.c). */
 static void default_signals(void)
 {
     static const uint64_t plain[8]; /* the kernel's struct sigaction, all zero: SIG_DFL */
@@ -200,8 +201,7 @@ const char *child_settle(const struct child_user *who, const char *dir, uint64_t
         return wrong;
     umask(022);
     default_signals();
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* a change of user takes this back, so it comes after */
-    if (getppid() != parent)
+    if (!spawn_die_with(parent, SIGKILL)) /* a change of user takes this back, so it comes after */
         _exit(127);
     return NULL;
 }

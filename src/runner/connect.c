@@ -1,5 +1,7 @@
 #include "runner/connect.h"
 
+#include "os/spawn.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -8,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 static int enter(const char *pid)
@@ -68,7 +69,7 @@ int connect_run(const char *pid, const char *address, const char *port)
     sigprocmask(SIG_SETMASK, &none, NULL); /* kithd ends it by a signal */
     if (enter(pid) == 0 && (fd = connect_to(address, number)) < 0)
         fd = connect_to("127.0.0.1", number);
-    pid_t parent = getpid(), sender = fd >= 0 ? fork() : -1;
+    pid_t sender = fd >= 0 ? spawn_fork(SIGKILL) : -1;
 
     if (sender < 0) {
         fprintf(stderr, "kith: cannot connect to port %s of the instance: %s\n", port,
@@ -76,9 +77,7 @@ int connect_run(const char *pid, const char *address, const char *port)
         return 1;
     }
     if (sender == 0) {
-        prctl(PR_SET_PDEATHSIG, SIGKILL);
-        if (getppid() == parent)
-            copy(STDIN_FILENO, fd);
+        copy(STDIN_FILENO, fd);
         shutdown(fd, SHUT_WR);
         _exit(0);
     }

@@ -1,17 +1,16 @@
 #include "runner/fetch.h"
 
+#include "os/spawn.h"
 #include "runner/child.h"
 #include "runtime/rundir.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -85,42 +84,29 @@ static void follow(struct fetching *f, pid_t pid)
     }
 }
 
-static _Noreturn void become(char *const argv[], int lines, pid_t parent)
-{
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    dup2(lines, 1);
-    if (getppid() == parent)
-        execv(argv[0], argv);
-    _exit(CHILD_HOST);
-}
-
 static int bring(char *const argv[], int signals, fetch_tell *tell, char *why, size_t why_size)
 {
     struct fetching f = {.signals = signals, .tell = tell};
-    int lines[2], status = 0;
-    if (pipe2(lines, O_CLOEXEC) < 0)
-        return CHILD_HOST;
-    pid_t parent = getpid(), pid = fork();
-    if (pid == 0)
-        become(argv, lines[1], parent);
-    close(lines[1]);
-    f.lines = lines[0];
-    if (pid > 0)
+    struct spawn_plan plan = {.argv = SPAWN_ARGV(argv),
+                              .no_search = true,
+                              .fds = {SPAWN_INHERIT, SPAWN_PIPE},
+                              .fds_n = 2,
+                              .sets_mask = true,
+                              .death_signal = SIGKILL};
+    int status = -1;
+    pid_t pid;
+    if (spawn_piped(&pid, &f.lines, &plan) == 0) {
         follow(&f, pid);
-    close(lines[0]);
-    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    if (pid > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0)
+        close(f.lines);
+        status = spawn_wait(pid);
+    }
+    if (status == 0)
         return 0;
     snprintf(why, why_size, "%s",
              f.called_off     ? "cancelled while its image or artifact was being fetched"
              : f.line[0] != 0 ? f.line
                               : "kith-image exited without a message");
-    return pid > 0 && WIFEXITED(status) && WEXITSTATUS(status) == CHILD_WRONG ? CHILD_WRONG
-                                                                              : CHILD_HOST;
+    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_WRONG ? CHILD_WRONG : CHILD_HOST;
 }
 
 void fetch_confine(const struct run_intent *intent)

@@ -2,6 +2,7 @@
 
 #include "control/network/floating_service.h"
 #include "os/clock.h"
+#include "os/spawn.h"
 #include "runner/arp.h"
 #include "runtime/netlink.h"
 
@@ -11,7 +12,6 @@
 #include <errno.h>
 #include <linux/rtnetlink.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -162,17 +162,11 @@ static bool is_unused(const struct floating *f)
 
 static bool start_hook(const struct floating *f, pid_t *ret)
 {
-    char *argv[] = {(char *)f->hook, (char *)f->text, NULL};
-    posix_spawnattr_t attr;
-    sigset_t none;
+    struct spawn_plan plan = {.argv = (const char *const[]){f->hook, f->text, NULL},
+                              .no_search = true,
+                              .sets_mask = true};
+    int error = spawn_start(ret, &plan);
 
-    sigemptyset(&none);
-    posix_spawnattr_init(&attr);
-    posix_spawnattr_setsigmask(&attr, &none);
-    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK);
-    int error = posix_spawn(ret, f->hook, /* files= */ NULL, &attr, argv, environ);
-
-    posix_spawnattr_destroy(&attr);
     return !error || fail("cannot run the hook %s: %s", f->hook, strerror(error));
 }
 

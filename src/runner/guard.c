@@ -1,6 +1,7 @@
 #include "runner/guard.h"
 
 #include "os/procfs.h"
+#include "os/spawn.h"
 #include "runtime/confine.h"
 #include "runtime/rundir.h"
 
@@ -56,25 +57,23 @@ static int detach(int pipe_end)
 
 bool guard_start(const char *dir, const struct ulid *instance)
 {
-    int ends[2], status = 0;
+    int ends[2];
     pid_t runner = getpid();
 
     if (pipe2(ends, O_CLOEXEC) != 0)
         return false;
-    pid_t child = fork();
+    pid_t child = spawn_fork(/* death_signal= */ 0);
 
     if (child == 0) {
-        pid_t grandchild = detach(ends[0]) == 0 ? fork() : -1;
+        pid_t grandchild = detach(ends[0]) == 0 ? spawn_fork(/* death_signal= */ 0) : -1;
 
         if (grandchild == 0)
             guard(dir, instance, runner);
         _exit(grandchild < 0 ? errno : 0);
     }
-    int error = child < 0 ? errno : 0;
+    int error = child < 0 ? errno : 0, status = child > 0 ? spawn_wait(child) : 0;
 
-    while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR)
-        ;
-    if (status != 0)
+    if (status > 0)
         error = WIFEXITED(status) ? WEXITSTATUS(status) : EINTR;
     close(ends[0]);
     if (error != 0)

@@ -1,4 +1,5 @@
 #include "runner/reload.h"
+#include "os/spawn.h"
 #include "runner/child.h"
 
 #include "base/buf.h"
@@ -10,7 +11,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -53,21 +53,6 @@ static const struct hook_spec *take(struct reload *r, const struct files *f)
     return next;
 }
 
-static _Noreturn void become(char *const argv[], char *const env[], int out, int err, pid_t parent)
-{
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    dup2(null, 0);
-    dup2(out, 1);
-    dup2(err, 2);
-    if (getppid() == parent)
-        execve("/proc/self/exe", argv, env);
-    _exit(127);
-}
-
 static void start(struct reload *r, const struct files *f, const struct run_intent *intent,
                   const struct hook_spec *command, struct arena *mem)
 {
@@ -86,12 +71,17 @@ static void start(struct reload *r, const struct files *f, const struct run_inte
     int out, err;
     if (!exec_plan(&plan, &argv, &env, mem) || !child_open_pipes(&r->pipes, &out, &err))
         return;
-    pid_t parent = getpid(), pid = fork();
-    if (pid == 0)
-        become(argv, env, out, err, parent);
+    pid_t pid;
+    int error = spawn_start(&pid, &(struct spawn_plan){.argv = SPAWN_ARGV(argv),
+                                                       .program = "/proc/self/exe",
+                                                       .env = env,
+                                                       .fds = {SPAWN_NULL, out, err},
+                                                       .fds_n = 3,
+                                                       .sets_mask = true,
+                                                       .death_signal = SIGKILL});
     close(out);
     close(err);
-    if (pid < 0)
+    if (error)
         return;
     r->pid = pid;
     r->until_us = clock_now_us() + command->timeout_ms * KITH_MS;

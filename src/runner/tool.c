@@ -1,28 +1,19 @@
 #include "runner/tool.h"
 
+#include "os/spawn.h"
+
 #include <errno.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 int tool_wait(char *const argv[], const int *fds, int fds_n)
 {
-    int status = -1;
-    pid_t parent = getpid(), pid = fork();
-    if (pid == 0) {
-        sigset_t none;
-        sigemptyset(&none);
-        sigprocmask(SIG_SETMASK, &none, NULL);
-        prctl(PR_SET_PDEATHSIG, SIGKILL);
-        for (int i = 0; i < fds_n; i++)
-            dup2(fds[i], i);
-        if (getppid() == parent)
-            execvp(argv[0], argv);
-        _exit(TOOL_ABSENT);
-    }
-    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
+    struct spawn_plan plan = {
+        .argv = SPAWN_ARGV(argv), .fds_n = fds_n, .sets_mask = true, .death_signal = SIGKILL};
+    for (int i = 0; i < fds_n; i++)
+        plan.fds[i] = fds[i] >= 0 ? fds[i] : SPAWN_INHERIT;
+    int status = spawn_run(&plan).status;
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128;
 }
 

@@ -1,10 +1,11 @@
 #ifndef KITH_RUNNER_TOOL_H
 #define KITH_RUNNER_TOOL_H
 /* Runs a program of this host, such as runc or tar, to completion. The program is killed if kith-run exits. */
+#include "os/spawn.h"
 
-#define TOOL_ABSENT 127
+#define TOOL_ABSENT SPAWN_ABSENT
 
-/* fds[i] becomes its descriptor i. Returns its exit status, 128 if a signal killed it, or TOOL_ABSENT. */
+/* fds[i] becomes its descriptor i, unless it is -1. Returns its exit status, 128 if it was killed, or TOOL_ABSENT. */
 int tool_wait(char *const argv[], const int *fds, int fds_n);
 
 /* Removes a tree, without crossing into other file systems. */

@@ -1,11 +1,9 @@
 #include "runner/user.h"
+#include "os/spawn.h"
 #include <errno.h>
-#include <fcntl.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define SAID_MAX (8 << 10)
@@ -13,29 +11,14 @@
 /* What `id NAME` says. 0, or 1. */
 static int call_id(const char *name, char said[SAID_MAX])
 {
-    char *const argv[] = {"id", "--", (char *)name, NULL};
-    posix_spawn_file_actions_t files;
-    int out[2], status = 1;
-    size_t len = 0;
-    ssize_t got;
-    pid_t pid;
-    if (pipe2(out, O_CLOEXEC) < 0)
-        return 1;
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_adddup2(&files, out[1], STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    int rc = posix_spawnp(&pid, argv[0], &files, /* attr= */ NULL, argv, environ);
-    posix_spawn_file_actions_destroy(&files);
-    close(out[1]);
-    while (
-        rc == 0 && len < SAID_MAX - 1 &&
-        ((got = read(out[0], said + len, SAID_MAX - 1 - len)) > 0 || (got < 0 && errno == EINTR)))
-        len += got > 0 ? (size_t)got : 0;
-    said[len] = '\0';
-    close(out[0]);
-    while (rc == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    return rc != 0 || status != 0;
+    struct spawn_plan plan = {.argv = (const char *const[]){"id", "--", name, NULL},
+                              .fds = {SPAWN_INHERIT, SPAWN_PIPE, SPAWN_NULL},
+                              .fds_n = 3};
+    struct buf output = {0};
+    int status = spawn_capture(&output, &plan, SIZE_MAX, /* timeout_us= */ 0).status;
+    snprintf(said, SAID_MAX, "%s", buf_cstr(&output));
+    buf_deinit(&output);
+    return status != 0;
 }
 
 /* uid=1000(ada) gid=1000(ada) groups=1000(ada),27(sudo) */

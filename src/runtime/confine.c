@@ -1,4 +1,5 @@
 #include "runtime/confine.h"
+#include "os/spawn.h"
 #include "runtime/cgroup.h"
 #include <dirent.h>
 #include <errno.h>
@@ -6,14 +7,12 @@
 #include <inttypes.h>
 #include <linux/magic.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -94,7 +93,7 @@ static void find_v2(char ret[PATH_MAX], const char *root, const struct cgroup_mo
 static void ask_for_scope(void)
 {
     char pid[16];
-    char *argv[] = {
+    const char *argv[] = {
         "busctl",
         "--quiet",
         "call",
@@ -132,12 +131,8 @@ static void ask_for_scope(void)
         "18446744073709551615",
         /* no auxiliary units */ "0",
         NULL};
-    pid_t child;
     snprintf(pid, sizeof pid, "%d", (int)getpid());
-    if (posix_spawnp(&child, argv[0], NULL, NULL, argv, environ) != 0)
-        return;
-    while (waitpid(child, NULL, 0) < 0 && errno == EINTR)
-        ;
+    (void)spawn_run(&(struct spawn_plan){.argv = argv});
 }
 
 /* Processes may be in the lowest groups only, so this one, which stays with the instance, gets one beside it. That

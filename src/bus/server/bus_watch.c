@@ -18,6 +18,7 @@
 #include "bus/nats/nats_socket.h"
 #include "bus/server/bus_meter.h"
 #include "control/bus/bus_service.h"
+#include "os/spawn.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -164,7 +165,7 @@ static void meter(const struct server *s)
 /* The server does not depend on any of this. */
 static pid_t leave(const struct server *s, void (*work)(const struct server *s))
 {
-    pid_t child = s->pidfd < 0 ? -1 : fork();
+    pid_t child = s->pidfd < 0 ? -1 : spawn_fork(/* death_signal= */ 0);
 
     if (child == 0) {
         signal(SIGHUP, SIG_IGN); /* they are meant for the server */

@@ -13,6 +13,7 @@
 #include "base/subject.h"
 #include "bus/nats/bus_link.h"
 #include "cmd/kith/ask.h"
+#include "os/spawn.h"
 
 #include <grp.h>
 #include <signal.h>
@@ -293,7 +294,7 @@ static int pass_from_bus(struct kith *k, struct bus_link *b)
 
 int bus_topics_pass(struct kith *k)
 {
-    pid_t parent = getpid(), back = fork();
+    pid_t parent = getpid(), back = spawn_fork(/* death_signal= */ 0);
     struct bus_link b = {0};
     int status = back < 0 ? kith_failed("cannot start the reverse forwarder") : bus_own_peer(k);
 
@@ -302,8 +303,7 @@ int bus_topics_pass(struct kith *k)
     if (status == KITH_DONE)
         status = bus_drop_root(BUS_TOPICS);
     if (status == KITH_DONE && !back) { /* only now: who becomes another loses this */
-        prctl(PR_SET_PDEATHSIG, SIGKILL);
-        status = getppid() == parent ? pass_from_bus(k, &b) : KITH_FAILED;
+        status = spawn_die_with(parent, SIGKILL) ? pass_from_bus(k, &b) : KITH_FAILED;
     } else if (status == KITH_DONE) {
         status = pass_to_bus(k, &b);
     }

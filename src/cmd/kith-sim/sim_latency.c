@@ -2,48 +2,25 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "os/spawn.h"
 
 #include <errno.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define FILE_NAME "latency/PlanetLabData_1.gz"
 /* Beyond it a number is no round trip. */
 #define RTT_MAX_MS 10000.0
 
-extern char **environ;
-
 /* What gzip -dc says, with a 0 after it. False: it could not. */
 static bool unpack(const char *path, struct buf *ret)
 {
-    char *argv[] = {"gzip", "-dc", "--", (char *)(uintptr_t)path, NULL};
-    posix_spawn_file_actions_t actions;
-    int ends[2], status = -1;
-    pid_t pid;
-    if (pipe(ends) != 0)
-        return false;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    posix_spawn_file_actions_addclose(&actions, ends[0]);
-    posix_spawn_file_actions_addclose(&actions, ends[1]);
-    int rc = posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    close(ends[1]);
-    char block[65536];
-    ssize_t got;
-    while (rc == 0 &&
-           ((got = read(ends[0], block, sizeof(block))) > 0 || (got < 0 && errno == EINTR))) {
-        if (got > 0)
-            buf_append(ret, block, (size_t)got);
-    }
-    close(ends[0]);
-    if (rc == 0)
-        waitpid(pid, &status, 0);
-    return rc == 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+    struct spawn_plan plan = {.argv = (const char *const[]){"gzip", "-dc", "--", path, NULL},
+                              .fds = {SPAWN_INHERIT, SPAWN_PIPE},
+                              .fds_n = 2};
+    return spawn_capture(ret, &plan, SIZE_MAX, /* timeout_us= */ 0).status == 0;
 }
 
 static uint32_t count_lines(const char *text)

@@ -2,22 +2,24 @@
 
 #include "cmd/kith/ask.h"
 #include "cmd/kith/volumes.h"
+#include "os/spawn.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#define DOCKER_TIMEOUT (5 * KITH_SEC)
+
 /* One name a line, after an empty line. Without a Docker that answers there are none. */
 static const char *list_docker_volumes(struct arena *mem)
 {
-    /* NOLINTNEXTLINE(cert-env33-c): the command is constant */
-    FILE *docker = popen("timeout 5 docker volume ls --quiet 2>/dev/null </dev/null", "re");
+    struct spawn_plan plan = {.argv =
+                                  (const char *const[]){"docker", "volume", "ls", "--quiet", NULL},
+                              .fds = {SPAWN_NULL, SPAWN_PIPE, SPAWN_NULL},
+                              .fds_n = 3};
     struct buf names = {0};
 
     buf_byte(&names, '\n');
-    for (int c; docker && (c = getc(docker)) != EOF;)
-        buf_byte(&names, (uint8_t)c);
-    if (docker)
-        pclose(docker);
+    (void)spawn_capture(&names, &plan, SIZE_MAX, DOCKER_TIMEOUT);
     const char *text = arena_str(mem, buf_bytes(&names));
 
     buf_deinit(&names);

@@ -1,12 +1,12 @@
 /* `kith ports` and `kith forward`. */
 #include "cmd/kith/ask.h"
+#include "os/spawn.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 int kith_ports(struct kith *k)
@@ -69,12 +69,11 @@ static int serve(struct kith *k, int listener, uint16_t port)
 
         if (fd < 0 && (errno == EINTR || errno == ECONNABORTED))
             continue;
-        pid_t pid = fd >= 0 ? fork() : -1;
+        pid_t pid = fd >= 0 ? spawn_fork(SIGTERM) : -1;
 
         if (pid < 0)
             return kith_failed("cannot accept a connection: %s", strerror(errno));
         if (pid == 0) {
-            prctl(PR_SET_PDEATHSIG, SIGTERM);
             signal(SIGPIPE, SIG_IGN);
             close(listener);
             dup2(fd, STDIN_FILENO);

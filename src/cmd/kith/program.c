@@ -1,35 +1,22 @@
 #include "cmd/kith/program.h"
 
 #include "cmd/kith/say.h"
+#include "os/spawn.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 int local_program_start(struct local_program *ret, const char *const argv[])
 {
-    posix_spawn_file_actions_t actions;
-    int ends[2];
+    struct spawn_plan plan = {.argv = argv, .fds = {SPAWN_INHERIT, SPAWN_PIPE}, .fds_n = 2};
 
     *ret = (struct local_program){.name = argv[0], .fd = -1};
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return kith_failed("cannot run %s: %s", argv[0], strerror(errno));
-    ret->fd = ends[0];
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    int error = posix_spawnp(&ret->pid, argv[0], &actions, /* attributes= */ NULL,
-                             (char **)(uintptr_t)argv, environ);
+    int error = spawn_piped(&ret->pid, &ret->fd, &plan);
 
-    posix_spawn_file_actions_destroy(&actions);
-    close(ends[1]);
-    if (error == 0)
-        return KITH_DONE;
-    close(ends[0]);
-    return kith_failed("cannot run %s: %s", argv[0], strerror(error));
+    return error ? kith_failed("cannot run %s: %s", argv[0], strerror(error)) : KITH_DONE;
 }
 
 int local_program_end(struct local_program *p, bool abandon)

@@ -6,6 +6,7 @@
 #include "cmd/kith/issue.h"
 #include "cmd/kithd/own_addr.h"
 #include "os/file.h"
+#include "os/spawn.h"
 #include "remote/ssh.h"
 
 #include <ctype.h>
@@ -129,16 +130,9 @@ static int write_config(const struct kith *k, const char *addr, const char *api_
 
 static int run(const char *const *argv)
 {
-    int status = -1;
-    pid_t pid = fork();
+    int status = spawn_run(&(struct spawn_plan){.argv = argv}).status;
 
-    if (pid == 0) {
-        execvp(argv[0], (char *const *)(uintptr_t)argv);
-        _exit(127);
-    }
-    if (pid > 0)
-        waitpid(pid, &status, 0);
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 127;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : SPAWN_ABSENT;
 }
 
 /* Beside this program, in the neighbouring sbin, or wherever the shell finds it. */
@@ -165,23 +159,27 @@ static const char *find_kithd(struct arena *mem)
 /* On its own, as a child of nobody here. */
 static void start_alone(const char *program)
 {
-    pid_t pid = fork();
+    pid_t pid = spawn_fork(/* death_signal= */ 0);
 
-    if (pid == 0 && setsid() >= 0 && fork() == 0) {
-        int log = open(LOG_FILE, O_WRONLY | O_CREAT | O_APPEND, 0640),
-            none = open("/dev/null", O_RDONLY);
+    if (pid == 0 && setsid() >= 0) {
+        int file = open(LOG_FILE, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640),
+            log = file >= 0 ? file : SPAWN_INHERIT;
+        struct spawn_plan plan = {.argv =
+                                      (const char *const[]){"kithd", "--config", CONFIG_FILE, NULL},
+                                  .program = program,
+                                  .fds = {SPAWN_NULL, log, log},
+                                  .fds_n = 3,
+                                  .defaults = SPAWN_SIGNAL(SIGPIPE)};
+        pid_t kithd;
 
-        signal(SIGPIPE, SIG_DFL);
-        dup2(none, STDIN_FILENO);
-        dup2(log, STDOUT_FILENO);
-        dup2(log, STDERR_FILENO);
-        execlp(program, "kithd", "--config", CONFIG_FILE, (char *)NULL);
-        _exit(127);
+        (void)spawn_start(&kithd, &plan);
+        if (file >= 0)
+            close(file);
     }
     if (pid == 0)
         _exit(0);
     if (pid > 0)
-        waitpid(pid, NULL, 0);
+        (void)spawn_wait(pid);
 }
 
 /* The daemon's last answer; NULL: there was none. It waits until that many members are alive. */

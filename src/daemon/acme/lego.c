@@ -4,7 +4,7 @@
 #include "daemon/acme/lego_output.h"
 #include "daemon/acme/pem.h"
 #include "daemon/network/network_tool.h"
-#include "daemon/supervise/spawn.h"
+#include "daemon/supervise/launcher.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "pki/keys.h"
@@ -259,15 +259,15 @@ static bool spawn(struct lego *l, const char *dir, const struct effect_acme *tas
                   struct arena *mem)
 {
     struct command command = {.mem = mem};
-    struct spawned child;
+    struct launched child;
     int input = open_script(task);
     int output =
         open(arena_printf(mem, "%s/" OUTPUT, dir), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     make_command(&command, dir, task);
     l->runs = input >= 0 && output >= 0 &&
-              spawn_joined(&child, command.argv,
-                           root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem),
-                           (int[]){input, output, output}) == 0;
+              launcher_joined(&child, command.argv,
+                              root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem),
+                              (int[]){input, output, output}) == 0;
     int error = errno;
     if (l->runs) {
         l->process = child.process;

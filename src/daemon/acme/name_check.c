@@ -4,7 +4,7 @@
 #include "base/hostport.h"
 #include "base/ipaddr.h"
 #include "daemon/acme/pem.h"
-#include "daemon/supervise/spawn.h"
+#include "daemon/supervise/launcher.h"
 #include "os/clock.h"
 #include "os/listen.h"
 #include "runtime/root_env.h"
@@ -43,7 +43,7 @@ void name_check_start(struct name_check *c, const struct effect_acme *task, stru
 {
     struct arena mem = {0};
     char *const argv[] = {"/usr/bin/getent", "ahosts", arena_str(&mem, task->name), NULL};
-    struct spawned child;
+    struct launched child;
     uint8_t random[24];
     int fd = memfd_create("getent", MFD_CLOEXEC);
     *c = (struct name_check){
@@ -51,8 +51,8 @@ void name_check_start(struct name_check *c, const struct effect_acme *task, stru
     identity_random(random, sizeof random);
     base64_print(&c->token, bytes_of(random, sizeof random), BASE64_URL);
     if (fd >= 0 &&
-        spawn_joined(&child, argv, root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
-                     (int[]){fd, fd, fd}) == 0) {
+        launcher_joined(&child, argv, root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
+                        (int[]){fd, fd, fd}) == 0) {
         c->getent = child.process;
         c->output_fd = fd;
     } else {

@@ -1,7 +1,7 @@
 #include "daemon/network/network_tool.h"
 
 #include "base/arena.h"
-#include "daemon/supervise/spawn.h"
+#include "daemon/supervise/launcher.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -50,13 +50,13 @@ static int run(char *const argv[], struct bytes input, struct buf *output)
 {
     char *const env[] = {"PATH=" SBIN, "LC_ALL=C", NULL};
     int in = memfd_create("input", MFD_CLOEXEC), out = memfd_create("output", MFD_CLOEXEC);
-    struct spawned child;
+    struct launched child;
     char some[4096];
     int status = 128;
 
     if (in < 0 || out < 0 ||
         (input.len && pwrite(in, input.data, input.len, 0) != (ssize_t)input.len) ||
-        spawn_joined(&child, argv, env, (int[]){in, out, out}) != 0)
+        launcher_joined(&child, argv, env, (int[]){in, out, out}) != 0)
         buf_str(output, strerror(errno));
     else
         status = wait_for(&child.process);

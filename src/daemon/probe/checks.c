@@ -5,7 +5,7 @@
 #include "daemon/probe/check_output.h"
 #include "daemon/probe/checkplan.h"
 #include "daemon/probe/open_requests.h"
-#include "daemon/supervise/spawn.h"
+#include "daemon/supervise/launcher.h"
 #include "os/clock.h"
 #include "os/tcp.h"
 #include "runtime/exec_plan.h"
@@ -135,11 +135,11 @@ static void start_tcp(struct checks *s, struct check *c)
 
 static void run_program(struct checks *s, struct check *c, char **argv, char **env)
 {
-    struct spawned spawned;
+    struct launched launched;
     int fds[3];
     int rc = printed_open(&c->printed, fds);
     if (rc == 0) {
-        rc = spawn_joined(&spawned, argv, env, fds);
+        rc = launcher_joined(&launched, argv, env, fds);
         int why = errno;
         printed_hand_over(fds);
         errno = why;
@@ -149,8 +149,8 @@ static void run_program(struct checks *s, struct check *c, char **argv, char **e
         return;
     }
     watch(s, c->printed.fd, TAG_PRINTED, EPOLLIN);
-    c->pid = spawned.process.pid;
-    c->fd = spawned.process.pidfd;
+    c->pid = launched.process.pid;
+    c->fd = launched.process.pidfd;
     if (c->fd >= 0)
         watch(s, c->fd, TAG_EXEC, EPOLLIN);
 }

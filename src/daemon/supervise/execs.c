@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "daemon/actor_message.h"
-#include "daemon/supervise/spawn.h"
+#include "daemon/supervise/launcher.h"
 #include "os/clock.h"
 #include "runtime/exec_plan.h"
 
@@ -285,7 +285,7 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
                              .argv_n = q->argv_n,
                              .open_files = x->all->c.open_files};
     struct ends ends = {{-1, -1, -1}, {-1, -1, -1}};
-    struct spawned spawned;
+    struct launched launched;
     char **argv, **env;
     if (!(q->profile_ms ? exec_plan_profile(&plan, q->profile_ms, &argv, &env, mem)
           : q->connect  ? exec_plan_connect(&plan, q->connect, &argv, &env, mem)
@@ -295,7 +295,7 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
     x->is_terminal = q->rows > 0;
     int rc = x->is_terminal ? open_terminal(&ends, q) : open_pipes(&ends);
     if (rc == 0)
-        rc = spawn_joined(&spawned, argv, env, ends.there);
+        rc = launcher_joined(&launched, argv, env, ends.there);
     int why = errno;
     close_all(ends.there);
     if (rc != 0) {
@@ -303,7 +303,7 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
         return arena_printf(mem, "cannot run %s: %s", q->profile_ms ? argv[0] : "it",
                             strerror(why));
     }
-    x->process = spawned.process;
+    x->process = launched.process;
     join(x, &ends);
     return NULL;
 }

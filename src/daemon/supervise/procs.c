@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "daemon/actor_message.h"
 #include "daemon/logs/log_retention.h"
-#include "daemon/supervise/spawn.h"
+#include "daemon/supervise/launcher.h"
 #include "daemon/user_ids.h"
 #include "daemon/zoneinfo.h"
 #include "os/clock.h"
@@ -207,10 +207,10 @@ static const char *launch(struct procs *p, const struct effect_start *e,
     const char *failed = rc == 0 ? arena_printf(mem, "start %s", p->kith_run)
                                  : arena_printf(mem, "write %s/intent", dir);
     buf_deinit(&out);
-    struct spawned s;
+    struct launched s;
     struct run_secrets secrets = secrets_of(e);
     if (rc == 0)
-        rc = spawn_runner(&s, p->kith_run, dir, lock, &secrets);
+        rc = launcher_runner(&s, p->kith_run, dir, lock, &secrets);
     int why = errno;
     close(lock);
     if (rc != 0) {

@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "daemon/actor_message.h"
-#include "daemon/supervise/spawn.h"
+#include "daemon/supervise/launcher.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -77,14 +77,14 @@ static void start(struct sizes *s)
     char *env[] = {NULL};
     int answer[2];
     while (s->fd < 0 && !STAILQ_EMPTY(&s->wishes)) {
-        struct spawned spawned;
+        struct launched launched;
         int null = open("/dev/null", O_RDWR | O_CLOEXEC);
         if (pipe2(answer, O_CLOEXEC) != 0) {
             close(null);
             return; /* with the next wish */
         }
-        int rc = spawn_joined(&spawned, STAILQ_FIRST(&s->wishes)->argv, env,
-                              (int[]){null, answer[1], null});
+        int rc = launcher_joined(&launched, STAILQ_FIRST(&s->wishes)->argv, env,
+                                 (int[]){null, answer[1], null});
         close(null);
         close(answer[1]);
         if (rc != 0) {
@@ -92,7 +92,7 @@ static void start(struct sizes *s)
             drop_first(s);
             continue;
         }
-        s->walker = spawned.process;
+        s->walker = launched.process;
         s->fd = answer[0];
         /* The answer comes before the exit, and only an exited process can be reaped. */
         pollset_add_fd(s->set, &s->item, s->walker.pidfd >= 0 ? s->walker.pidfd : s->fd,

@@ -1,13 +1,13 @@
 #include "daemon/transfer/program.h"
 
 #include "base/own_user.h"
+#include "os/spawn.h"
 #include "runtime/root_env.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -17,7 +17,6 @@
 #define PATH_SIZE  4096
 #define KILLED_MAX 64
 #define NO_GROUP   65534u
-#define OUT_OF_WAY 10 /* descriptors that are yet to be put in their places stand from here on */
 
 static const char *const places[] = {"/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin"};
 
@@ -154,38 +153,23 @@ static void make_argv(const struct program_plan *plan, char *path, char *const s
     ret[n] = NULL;
 }
 
-static int spawn(pid_t *ret, char **argv, const int given[4])
+static int start_program(pid_t *ret, char **argv, const int given[4])
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attr;
-    sigset_t all, none;
-    int moved[4];
-
-    sigfillset(&all);
-    sigemptyset(&none);
-    posix_spawnattr_init(&attr);
-    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
-                                        POSIX_SPAWN_SETPGROUP);
-    posix_spawnattr_setsigmask(&attr, &none);
-    posix_spawnattr_setsigdefault(&attr, &all);
-    posix_spawnattr_setpgroup(&attr, 0);
-    posix_spawn_file_actions_init(&files);
-    int last = given[PROGRAM_FD] > 0 ? PROGRAM_FD : PROGRAM_FD - 1;
-
-    for (int i = 0; i <= last; i++) {
-        moved[i] = fcntl(given[i], F_DUPFD_CLOEXEC, OUT_OF_WAY);
-        posix_spawn_file_actions_adddup2(&files, moved[i], i);
-    }
-    posix_spawn_file_actions_addclosefrom_np(&files, last + 1);
     struct arena mem = {0};
-    int r = posix_spawn(ret, argv[0], &files, &attr, argv,
-                        root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem));
+    struct spawn_plan plan = {
+        .argv = SPAWN_ARGV(argv),
+        .no_search = true,
+        .env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
+        .fds = {given[0], given[1], given[2], given[PROGRAM_FD]},
+        .fds_n = PROGRAM_FD + (given[PROGRAM_FD] > 0),
+        .close_others = true,
+        .sets_mask = true,
+        .defaults = SPAWN_ALL_SIGNALS,
+        .group = SPAWN_OWN_GROUP,
+    };
+    int r = spawn_start(ret, &plan);
 
     arena_deinit(&mem);
-    for (int i = 0; i <= last; i++)
-        close(moved[i]);
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&attr);
     return r;
 }
 
@@ -219,7 +203,7 @@ static int launch(struct program *p, struct program_plan *plan, char **argv, str
         const int given[4] = {pairs[END_TO][1], pairs[END_FROM][1], pairs[END_SAID][1],
                               plan->hand_fd};
 
-        r = spawn(&pid, argv, given);
+        r = start_program(&pid, argv, given);
     }
     close_ends(pairs, /* theirs */ 1, plan->joined);
     if (r == 0 && process_open(&p->process, pid, /* start_time= */ 0) && p->process.pidfd >= 0) {

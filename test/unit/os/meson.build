@@ -2,6 +2,7 @@ unit_modules = [
     'file',
     'listen',
     'log',
+    'spawn',
     'tcp',
 ]
 unit_sources = files('../store/folder.c', '../daemon/hosting.c', '../daemon/rig.c')

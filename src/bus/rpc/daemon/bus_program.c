@@ -1,9 +1,10 @@
 #include "bus/rpc/daemon/bus_program.h"
 
+#include "os/spawn.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/pidfd.h>
 #include <sys/wait.h>
@@ -20,25 +21,13 @@ static void close_it(int *fd)
 
 static int spawn(struct program *p, char *const *argv, char *const *env, const int *theirs)
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t how;
-    sigset_t usual;
-
-    sigemptyset(&usual);
-    posix_spawn_file_actions_init(&files);
-    posix_spawnattr_init(&how);
-    for (int i = 0; i < 3; i++)
-        posix_spawn_file_actions_adddup2(&files, theirs[i], i);
-    posix_spawnattr_setsigmask(&how, &usual);
-    sigaddset(&usual, SIGPIPE);
-    posix_spawnattr_setsigdefault(&how, &usual);
-    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGDEF |
-                                       POSIX_SPAWN_SETSIGMASK);
-    int r = posix_spawnp(&p->pid, argv[0], &files, &how, argv, env);
-
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&how);
-    return r;
+    return spawn_start(&p->pid, &(struct spawn_plan){.argv = SPAWN_ARGV(argv),
+                                                     .env = env,
+                                                     .fds = {theirs[0], theirs[1], theirs[2]},
+                                                     .fds_n = 3,
+                                                     .sets_mask = true,
+                                                     .defaults = SPAWN_SIGNAL(SIGPIPE),
+                                                     .group = SPAWN_OWN_GROUP});
 }
 
 int program_start(struct program *p, char *const *argv, char *const *env, struct bytes input)

@@ -3,6 +3,7 @@
 #include "base/base64.h"
 #include "cmd/kith/ask.h"
 #include "oidc/issuer.h"
+#include "os/spawn.h"
 #include "pki/keys.h"
 #include "store/identity.h"
 
@@ -12,7 +13,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sodium.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -107,15 +107,11 @@ static void open_browser(const char *url)
 {
     const char *chosen = getenv("BROWSER");
     const char *argv[] = {chosen && *chosen ? chosen : "xdg-open", url, NULL};
-    posix_spawn_file_actions_t quiet;
     pid_t pid;
 
-    posix_spawn_file_actions_init(&quiet);
-    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-        posix_spawn_file_actions_addopen(&quiet, fd, "/dev/null", O_RDWR, 0);
-    (void)posix_spawnp(&pid, argv[0], &quiet, /* attributes= */ NULL, (char **)(uintptr_t)argv,
-                       environ);
-    posix_spawn_file_actions_destroy(&quiet);
+    (void)spawn_start(&pid, &(struct spawn_plan){.argv = argv,
+                                                 .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
+                                                 .fds_n = 3});
 }
 
 /* ---- back from it ---- */

@@ -3,7 +3,7 @@
 
 #include "daemon/actor_message.h"
 #include "daemon/probe/checks.h"
-#include "daemon/supervise/spawn.h"
+#include "daemon/supervise/launcher.h"
 #include "os/clock.h"
 #include "os/procfs.h"
 #include "rig.h"
@@ -304,8 +304,8 @@ static void a_program_ends_with_the_daemon(void **state)
     assert_true(rundir_path(pid, lab.data, "pid", NULL));
     pid_t daemon = fork();
     if (daemon == 0) {
-        struct spawned s;
-        if (spawn_check(&s, argv, env) == 0)
+        struct launched s;
+        if (launcher_check(&s, argv, env) == 0)
             pause();
         _exit(1);
     }

@@ -1,5 +1,5 @@
-#ifndef KITH_SHELL_SPAWN_H
-#define KITH_SHELL_SPAWN_H
+#ifndef KITH_DAEMON_LAUNCHER_H
+#define KITH_DAEMON_LAUNCHER_H
 /*
  * Starts kith-run in its own session, to run an instance or a health check. A child starts with all signals blocked;
  * kith-run unblocks them when it is ready. It inherits only the descriptors named here, and /dev/null for the rest, so
@@ -8,18 +8,18 @@
 #include "os/procfs.h"
 #include "wire/gen/run.h"
 
-struct spawned {
+struct launched {
     struct process process;
     int report_fd; /* non-blocking; see rundir.h. -1 for a check */
 };
 
 /* `kith-run DIR`, which holds the secrets (runsecrets.h). 0, or 1 with errno. */
-int spawn_runner(struct spawned *ret, const char *kith_run, const char *dir, int lock_fd,
-                 const struct run_secrets *secrets);
+int launcher_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
+                    const struct run_secrets *secrets);
 
 /* argv[0] is kith-run's path. 0, or 1 with errno. */
-int spawn_check(struct spawned *ret, char *const argv[], char *const env[]);
-/* The same with these as descriptors 0, 1 and 2. All are above 2. */
-int spawn_joined(struct spawned *ret, char *const argv[], char *const env[], const int fds[3]);
+int launcher_check(struct launched *ret, char *const argv[], char *const env[]);
+/* The same with these as descriptors 0, 1 and 2. */
+int launcher_joined(struct launched *ret, char *const argv[], char *const env[], const int fds[3]);
 
 #endif

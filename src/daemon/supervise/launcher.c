@@ -1,0 +1,69 @@
+#include "daemon/supervise/launcher.h"
+#include "os/spawn.h"
+#include "runtime/rundir.h"
+#include "runtime/runsecrets.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+static int launch(struct launched *l, struct spawn_plan *plan)
+{
+    pid_t pid;
+    plan->no_search = plan->close_others = plan->sets_mask = true;
+    plan->blocked = plan->defaults = SPAWN_ALL_SIGNALS;
+    plan->group = SPAWN_OWN_SESSION;
+    errno = spawn_start(&pid, plan);
+    /* A child that nobody has waited for is there, if only as a zombie. */
+    return errno != 0 || !process_open(&l->process, pid, /* start_time= */ 0);
+}
+
+static int launch_holding(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
+                          int secrets_fd)
+{
+    int report[2];
+    if (pipe2(report, O_CLOEXEC | O_NONBLOCK | O_DIRECT) < 0)
+        return 1;
+    struct spawn_plan plan = {
+        .argv = (const char *const[]){kith_run, dir, NULL},
+        .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL, [RUNDIR_FD_REPORT] = report[1],
+                [RUNDIR_FD_LOCK] = lock_fd, [RUNSECRETS_FD] = secrets_fd},
+        .fds_n = RUNSECRETS_FD + (secrets_fd >= 0),
+    };
+    *ret = (struct launched){.report_fd = report[0]};
+    int rc = launch(ret, &plan);
+    int why = errno;
+    close(report[1]);
+    if (rc != 0)
+        close(report[0]);
+    errno = why;
+    return rc;
+}
+
+int launcher_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
+                    const struct run_secrets *secrets)
+{
+    if (secrets->secrets_n == 0)
+        return launch_holding(ret, kith_run, dir, lock_fd, /* secrets_fd= */ -1);
+    int fd = runsecrets_hold(secrets);
+    if (fd < 0)
+        return 1;
+    int rc = launch_holding(ret, kith_run, dir, lock_fd, fd);
+    int why = errno;
+    close(fd);
+    errno = why;
+    return rc;
+}
+
+int launcher_check(struct launched *ret, char *const argv[], char *const env[])
+{
+    return launcher_joined(ret, argv, env, (const int[]){SPAWN_NULL, SPAWN_NULL, SPAWN_NULL});
+}
+
+int launcher_joined(struct launched *ret, char *const argv[], char *const env[], const int fds[3])
+{
+    struct spawn_plan plan = {
+        .argv = SPAWN_ARGV(argv), .env = env, .fds = {fds[0], fds[1], fds[2]}, .fds_n = 3};
+    *ret = (struct launched){.report_fd = -1};
+    return launch(ret, &plan);
+}
