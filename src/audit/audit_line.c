@@ -1,5 +1,6 @@
 #include "audit/audit_line.h"
 
+#include "base/json_writer.h"
 #include "calendar/civil.h"
 #include "wire/text.h"
 
@@ -61,16 +62,7 @@ static void put_escaped(struct buf *out, struct bytes raw)
     struct bytes text =
         wire_text_ok(raw) ? wire_text_clip(raw, TEXT_MAX) : wire_text_make(&mem, raw, TEXT_MAX);
 
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t c = text.data[i];
-
-        if (c == '"' || c == '\\' || c == '\n')
-            buf_printf(out, "\\%c", c == '\n' ? 'n' : c);
-        else if (c < ' ' || c == 0x7f)
-            buf_printf(out, "\\u%04x", c);
-        else
-            buf_byte(out, c);
-    }
+    json_escape(out, text, JSON_STYLE_AUDIT);
     arena_deinit(&mem);
 }
 

@@ -17,6 +17,7 @@ kith_base = static_library(
         'hostport.c',
         'ipaddr.c',
         'isqrt.c',
+        'json_writer.c',
         'label.c',
         'mem.c',
         'name_index.c',

@@ -8,9 +8,11 @@ source_root_dep = declare_dependency(compile_args: '-DKITH_SOURCE_ROOT="@0@"'.fo
 # all of Kith's would give, takes longer than what it does. So it is static, of these parts alone.
 run_parts = files(
     '../base/arena.c',
+    '../base/base64.c',
     '../base/buf.c',
     '../base/bytes.c',
     '../base/capabilities.c',
+    '../base/json_writer.c',
     '../base/label.c',
     '../base/mem.c',
     '../base/own_user.c',

@@ -1,7 +1,7 @@
 /* What every handler writes an answer with (exchange.h). */
 #include "http/exchange.h"
 
-#include "http/json.h"
+#include "base/json_writer.h"
 #include "wire/text.h"
 
 #include <stdarg.h>

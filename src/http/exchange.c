@@ -1,9 +1,9 @@
 #include "http/exchange.h"
 
 #include "auth/response_filter.h"
+#include "base/json_writer.h"
 #include "http/http_auth.h"
 #include "http/http_stream.h"
-#include "http/json.h"
 #include "http/worker.h"
 #include "wire/text.h"
 

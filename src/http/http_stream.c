@@ -1,9 +1,9 @@
 #include "http/http_stream.h"
 
 #include "api/model/event_feed.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "http/http_auth.h"
-#include "http/json.h"
 #include "http/messages.h"
 #include "http/show.h"
 

@@ -12,7 +12,6 @@ kith_http_sources = files(
     'http.c',
     'http_stream.c',
     'issuer_cache.c',
-    'json.c',
     'jwt.c',
     'login.c',
     'login_claims.c',

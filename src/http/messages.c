@@ -1,8 +1,8 @@
 #include "http/messages.h"
 
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "http/ask.h"
-#include "http/json.h"
 #include "view/reply_fields.h"
 
 #define FIRST_NUMBER 1000u /* below: this thread's own (feed.h) */

@@ -10,9 +10,9 @@
  * later than 0.9.75.
  */
 #include "base/base64.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "http/http_stream.h"
-#include "http/json.h"
 #include "http/server_internal.h"
 #include "os/clock.h"
 

@@ -1,6 +1,6 @@
 #include "http/show.h"
 
-#include "http/json.h"
+#include "base/json_writer.h"
 #include "wire/shown.h"
 
 void show_members(struct buf *out, struct directory *d)
@@ -15,7 +15,7 @@ void show_members(struct buf *out, struct directory *d)
         json_text_of(out, "addr", m->says.host);
         json_string_of(out, "state", member_state_shown(m->says.state, m->says.restarting));
         json_unsigned_of(out, "incarnation", m->says.incarnation);
-        json_pairs_of(out, "tags", m->says.tags, m->says.tags_n);
+        show_pairs(out, "tags", m->says.tags, m->says.tags_n);
         json_close(out, '}');
     }
     json_close(out, ']');
@@ -59,10 +59,10 @@ void show_endpoint(struct buf *out, const struct dir_service *s, const struct lo
     json_unsigned_of(out, "weight", e->weight);
     if (e->own_tags) {
         json_texts_of(out, "tags", e->tags, e->tags_n);
-        json_pairs_of(out, "meta", e->meta, e->meta_n);
+        show_pairs(out, "meta", e->meta, e->meta_n);
     } else {
         json_texts_of(out, "tags", says->tags, says->tags_n);
-        json_pairs_of(out, "meta", says->meta, says->meta_n);
+        show_pairs(out, "meta", says->meta, says->meta_n);
     }
     json_text_of(out, "registration", e->registration);
     if (e->by_host)
@@ -77,4 +77,16 @@ void show_endpoints(struct buf *out, const struct dir_service *s)
     for (uint32_t i = 0; s && i < s->says.endpoints_n; i++)
         show_endpoint(out, s, &s->says.endpoints[i]);
     json_close(out, ']');
+}
+
+void show_pairs(struct buf *out, const char *name, const struct pair *pairs, uint32_t n)
+{
+    json_name(out, name);
+    json_open(out, '{');
+    for (uint32_t i = 0; i < n; i++) {
+        json_text(out, pairs[i].key);
+        buf_byte(out, ':');
+        json_text(out, pairs[i].value);
+    }
+    json_close(out, '}');
 }

@@ -10,4 +10,7 @@ void show_endpoints(struct buf *out, const struct dir_service *s);
 /* One of this service's. */
 void show_endpoint(struct buf *out, const struct dir_service *s, const struct lookup_endpoint *e);
 
+/* "name": {"key": "value"} */
+void show_pairs(struct buf *out, const char *name, const struct pair *pairs, uint32_t n);
+
 #endif

@@ -1,6 +1,7 @@
 #include "runtime/container.h"
 
 #include "base/capabilities.h"
+#include "base/json_writer.h"
 #include "base/own_user.h"
 #include "runtime/runsecrets.h"
 
@@ -68,18 +69,7 @@ uint32_t container_argv(const struct run_intent *intent, const struct image_conf
 
 static void put_text(struct buf *out, struct bytes text)
 {
-    buf_byte(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t c = text.data[i];
-
-        if (c == '"' || c == '\\')
-            buf_byte(out, '\\');
-        if (c < 0x20)
-            buf_printf(out, "\\u%04x", c);
-        else
-            buf_byte(out, c);
-    }
-    buf_byte(out, '"');
+    json_quote(out, text, JSON_STYLE_MINIMAL);
 }
 
 static void put_texts(struct buf *out, const struct bytes *texts, uint32_t n)

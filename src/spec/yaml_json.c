@@ -1,5 +1,7 @@
 #include "spec/yaml_json.h"
 
+#include "base/json_writer.h"
+
 static size_t digits(struct bytes text, size_t at)
 {
     size_t from = at;
@@ -29,22 +31,6 @@ static bool is_number(struct bytes text)
     return right && at == text.len;
 }
 
-static void print_text(struct buf *out, struct bytes text)
-{
-    buf_byte(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t c = text.data[i];
-
-        if (c < 0x20)
-            buf_printf(out, "\\u%04x", c);
-        else if (c == '"' || c == '\\')
-            buf_printf(out, "\\%c", c);
-        else
-            buf_byte(out, c);
-    }
-    buf_byte(out, '"');
-}
-
 static void print_scalar(struct buf *out, const struct yaml_node *node)
 {
     bool literal = bytes_equal_str(node->text, "true") || bytes_equal_str(node->text, "false") ||
@@ -53,7 +39,7 @@ static void print_scalar(struct buf *out, const struct yaml_node *node)
     if (node->plain && literal)
         buf_append(out, node->text.data, node->text.len);
     else
-        print_text(out, node->text);
+        json_quote(out, node->text, JSON_STYLE_MINIMAL);
 }
 
 void yaml_json(struct buf *out, const struct yaml_node *node)
@@ -69,7 +55,7 @@ void yaml_json(struct buf *out, const struct yaml_node *node)
     buf_byte(out, node->kind == YAML_MAP ? '{' : '[');
     for (const struct yaml_node *item = node->items; item; item = item->next) {
         if (node->kind == YAML_MAP) {
-            print_text(out, item->key);
+            json_quote(out, item->key, JSON_STYLE_MINIMAL);
             buf_str(out, ": ");
         }
         yaml_json(out, item);

@@ -1,20 +1,8 @@
 #include "wire/print.h"
 
-#include <inttypes.h>
+#include "base/json_writer.h"
 
-/* A text in quotes; control characters, the quote and the backslash as in JSON. */
-static void print_text(struct buf *out, struct bytes text)
-{
-    buf_byte(out, '"');
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t c = text.data[i];
-        if (c < 0x20 || c == 0x7f || c == '"' || c == '\\')
-            buf_printf(out, "\\u%04x", c);
-        else
-            buf_byte(out, c);
-    }
-    buf_byte(out, '"');
-}
+#include <inttypes.h>
 
 void wire_print_hex(struct buf *out, struct bytes b)
 {
@@ -49,7 +37,7 @@ static void print_one(struct buf *out, const struct wire_field *f, const void *p
         wire_print_hex(out, bytes_of(p, sizeof(struct key32)));
         break;
     case WIRE_T_STR:
-        print_text(out, wire_load_bytes(p));
+        json_quote(out, wire_load_bytes(p), JSON_STYLE_NUMERIC);
         break;
     case WIRE_T_BYTES:
         wire_print_hex(out, wire_load_bytes(p));

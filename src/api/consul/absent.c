@@ -1,6 +1,6 @@
 /* Parts of Consul that Kith has no such thing for: what is called there is told so. */
 #include "api/consul/consul.h"
-#include "http/json.h"
+#include "base/json_writer.h"
 
 void consul_no_acl(struct exchange *x)
 {

@@ -1,8 +1,8 @@
 #include "api/consul/acl.h"
 
 #include "api/consul/wanted.h"
+#include "base/json_writer.h"
 #include "http/http_auth.h"
-#include "http/json.h"
 #include "store/identity.h"
 #include "wire/frame.h"
 

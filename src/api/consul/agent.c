@@ -2,7 +2,7 @@
 #include "api/consul/consul.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "http/json.h"
+#include "base/json_writer.h"
 #include "wire/shown.h"
 
 /* Writes what is of an instance, each with its ID before it. */

@@ -5,7 +5,8 @@
 #include "api/consul/shape.h"
 #include "api/consul/traits.h"
 #include "api/consul/wanted.h"
-#include "http/json.h"
+#include "base/json_writer.h"
+#include "http/show.h"
 
 #include <string.h>
 
@@ -160,7 +161,7 @@ static void write_catalog(struct buf *out, struct exchange *x, const struct cons
     json_text_of(out, "Address", m.host);
     json_text_of(out, "Datacenter", consul_datacenter(x->hub, g->service));
     consul_node_addresses(out, m.host);
-    json_pairs_of(out, "NodeMeta", m.tags, m.tags_n);
+    show_pairs(out, "NodeMeta", m.tags, m.tags_n);
     json_text_of(out, "ServiceID", consul_id(g, &text));
     json_text_of(out, "ServiceName", consul_own_name(g->service));
     consul_tags(out, "ServiceTags", g);

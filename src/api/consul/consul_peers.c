@@ -1,7 +1,7 @@
 #include "api/consul/consul_peers.h"
 
 #include "api/consul/consul.h"
-#include "http/json.h"
+#include "base/json_writer.h"
 #include "wire/effect.h"
 
 #include <string.h>

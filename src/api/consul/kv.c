@@ -3,8 +3,8 @@
 #include "api/consul/consul_keys.h"
 #include "api/consul/consul_peers.h"
 #include "api/consul/shape.h"
+#include "base/json_writer.h"
 #include "http/http_auth.h"
-#include "http/json.h"
 #include "wire/gen/bridge.h"
 
 #include <stdlib.h>

@@ -5,7 +5,8 @@
 #include "api/consul/query_body.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "http/json.h"
+#include "base/json_writer.h"
+#include "http/show.h"
 
 #include <stdlib.h>
 
@@ -48,8 +49,8 @@ static void write_service(struct buf *out, const struct prepared_query *q)
     json_bool_of(out, "OnlyPassing", q->only_passing);
     json_string_of(out, "Near", q->near ? "_agent" : "");
     json_texts_of(out, "Tags", q->tags, q->tags_n);
-    json_pairs_of(out, "NodeMeta", q->node_meta, q->node_meta_n);
-    json_pairs_of(out, "ServiceMeta", q->service_meta, q->service_meta_n);
+    show_pairs(out, "NodeMeta", q->node_meta, q->node_meta_n);
+    show_pairs(out, "ServiceMeta", q->service_meta, q->service_meta_n);
     json_close(out, '}');
 }
 

@@ -2,7 +2,8 @@
 #include "api/consul/consul.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "http/json.h"
+#include "base/json_writer.h"
+#include "http/show.h"
 
 #include <string.h>
 #include <sys/utsname.h>
@@ -183,7 +184,7 @@ void consul_agent_self(struct exchange *x)
     if (me) {
         json_name(out, "Member");
         write_member(out, hub, &me->says);
-        json_pairs_of(out, "Meta", me->says.tags, me->says.tags_n);
+        show_pairs(out, "Meta", me->says.tags, me->says.tags_n);
     }
     json_close(out, '}');
 }

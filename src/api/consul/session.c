@@ -4,8 +4,8 @@
 #include "api/consul/keys_body.h"
 #include "api/consul/shape.h"
 #include "base/hlc.h"
+#include "base/json_writer.h"
 #include "http/http_auth.h"
-#include "http/json.h"
 
 /* ---- shown ---- */
 

@@ -2,7 +2,8 @@
 #include "api/consul/consul_peers.h"
 
 #include "api/consul/traits.h"
-#include "http/json.h"
+#include "base/json_writer.h"
+#include "http/show.h"
 #include "wire/shown.h"
 
 #include <stdio.h>
@@ -235,7 +236,7 @@ void consul_node_in(struct buf *out, struct bytes datacenter, const struct looku
     json_text_of(out, "Address", m->host);
     json_text_of(out, "Datacenter", datacenter);
     consul_node_addresses(out, m->host);
-    json_pairs_of(out, "Meta", m->tags, m->tags_n);
+    show_pairs(out, "Meta", m->tags, m->tags_n);
     consul_indexes(out, index);
     json_close(out, '}');
 }
@@ -281,7 +282,7 @@ static void write_check(struct buf *out, const struct check *c)
     else
         json_texts_of(out, "ServiceTags", NULL, 0);
     json_string_of(out, "Type", c->type);
-    json_pairs_of(out, "Definition", NULL, 0);
+    show_pairs(out, "Definition", NULL, 0);
     consul_indexes(out, c->index);
     json_close(out, '}');
 }

@@ -3,7 +3,7 @@
 #include "api/consul/consul_peers.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
-#include "http/json.h"
+#include "base/json_writer.h"
 #include "wire/shown.h"
 
 #define STATES 4u

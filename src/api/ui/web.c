@@ -1,9 +1,9 @@
 #include "api/ui/web.h"
 
 #include "api/ui/files.h"
+#include "base/json_writer.h"
 #include "http/exchange.h"
 #include "http/http_auth.h"
-#include "http/json.h"
 #include "http/session.h"
 #include "os/clock.h"
 

@@ -1,7 +1,7 @@
 #include "api/v1/native.h"
 
 #include "api/v1/native_ask.h"
-#include "http/json.h"
+#include "base/json_writer.h"
 #include "http/show.h"
 #include "spec/service_write.h"
 

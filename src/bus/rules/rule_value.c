@@ -1,5 +1,6 @@
 #include "bus/rules/rule_value.h"
 
+#include "base/json_writer.h"
 #include "bus/rules/numeral.h"
 
 struct value value_text(struct bytes text)
@@ -119,20 +120,17 @@ static void write_text(struct buf *out, struct bytes text)
 
     buf_byte(out, '"');
     for (size_t i = 0; i < text.len; i++) {
-        unsigned c = text.data[i], surrogate = c == 0xed ? surrogate_at(text, i) : 0;
+        unsigned surrogate = text.data[i] == 0xed ? surrogate_at(text, i) : 0;
 
-        if (c >= ' ' && c != '"' && c != '\\' && !surrogate)
+        if (!surrogate)
             continue;
-        buf_append(out, text.data + from, i - from);
-        if (c < ' ' || surrogate)
-            buf_printf(out, "\\u%04x", surrogate ? surrogate : c);
-        else
-            buf_printf(out, "\\%c", (int)c);
-        i += surrogate ? 2 : 0;
+        json_escape(out, bytes_of(text.data + from, i - from), JSON_STYLE_MINIMAL);
+        buf_printf(out, "\\u%04x", surrogate);
+        i += 2;
         from = i + 1;
     }
     if (from < text.len)
-        buf_append(out, text.data + from, text.len - from);
+        json_escape(out, bytes_of(text.data + from, text.len - from), JSON_STYLE_MINIMAL);
     buf_byte(out, '"');
 }
 

@@ -1,6 +1,10 @@
 #include "cmd/kith-sim/sim_report.h"
 
+#include "base/json_writer.h"
+#include "wire/text.h"
+
 #include <stdio.h>
+#include <string.h>
 
 static bool good(const struct sim_report *r)
 {
@@ -86,17 +90,12 @@ static void print_text(const struct sim_report *r)
 
 static void print_string(const char *s)
 {
-    putchar('"');
-    for (; *s; s++) {
-        unsigned char c = (unsigned char)*s;
-        if (c == '"' || c == '\\')
-            printf("\\%c", c);
-        else if (c < 0x20 || c >= 0x7f)
-            printf("\\u%04x", c);
-        else
-            putchar(c);
-    }
-    putchar('"');
+    struct arena mem = {0};
+    struct buf quoted = {0};
+    json_quote(&quoted, wire_text_make(&mem, bytes_str(s), 3 * strlen(s)), JSON_STYLE_MINIMAL);
+    fputs(buf_cstr(&quoted), stdout);
+    buf_deinit(&quoted);
+    arena_deinit(&mem);
 }
 
 static void print_rows(const struct measure_result *m)

@@ -1,21 +1,13 @@
 #include "control/catalog/function_text.h"
 
+#include "base/json_writer.h"
+
 #define BRIEF_MAX (6 * FUNCTION_SPEC_NAME_MAX + 128) /* a function without schemas, and the end */
 
 static void print_text(struct buf *out, const char *name, struct bytes text)
 {
-    buf_printf(out, "\"%s\": \"", name);
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t c = text.data[i];
-
-        if (c < 0x20)
-            buf_printf(out, "\\u%04x", c);
-        else if (c == '"' || c == '\\')
-            buf_printf(out, "\\%c", c);
-        else
-            buf_byte(out, c);
-    }
-    buf_byte(out, '"');
+    buf_printf(out, "\"%s\": ", name);
+    json_quote(out, text, JSON_STYLE_MINIMAL);
 }
 
 static void print_effect(struct buf *out, const struct function_spec *f)

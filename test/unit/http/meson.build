@@ -8,7 +8,6 @@ unit_modules = [
     'event_feed',
     'exchange',
     'http_stream',
-    'json',
     'key_cache',
     'messages',
     'replies',

@@ -1,6 +1,8 @@
-#include "http/json.h"
+#include "base/json_writer.h"
 
 #include "base/base64.h"
+
+#include <string.h>
 
 #define NUMBER_MAX 20 /* of 64 bits, with a sign */
 
@@ -29,40 +31,52 @@ void json_close(struct buf *out, char bracket)
     buf_byte(out, (uint8_t)bracket);
 }
 
-static void escape(struct buf *out, uint8_t c)
+static void escape(struct buf *out, uint8_t c, enum json_style style)
 {
-    static const char *const named[] = {
-        ['\b'] = "\\b", ['\t'] = "\\t", ['\n'] = "\\n", ['\f'] = "\\f",
-        ['\r'] = "\\r", ['"'] = "\\\"", ['\\'] = "\\\\"};
+    static const char letters[0x80] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
+                                       ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
+    static const char *const abbreviated[] = {
+        [JSON_STYLE_SHORT] = "\"\\btnfr",
+        [JSON_STYLE_MINIMAL] = "\"\\",
+        [JSON_STYLE_AUDIT] = "\"\\n",
+        [JSON_STYLE_NUMERIC] = "",
+    };
 
-    if (c < sizeof(named) / sizeof(named[0]) && named[c])
-        buf_str(out, named[c]);
+    if (letters[c] && strchr(abbreviated[style], letters[c]))
+        buf_append(out, (const char[]){'\\', letters[c]}, 2);
     else
         buf_printf(out, "\\u%04x", c);
 }
 
-static bool is_plain(uint8_t c)
-{
-    return c >= 0x20 && c != '"' && c != '\\' && c != 0x7f;
-}
-
-void json_text(struct buf *out, struct bytes text)
+void json_escape(struct buf *out, struct bytes text, enum json_style style)
 {
     size_t from = 0;
 
-    buf_reserve(out, text.len + 3); /* as much as most need: answers have thousands of these */
-    separate(out);
-    buf_byte(out, '"');
     for (size_t i = 0; i < text.len; i++) {
-        if (is_plain(text.data[i]))
+        uint8_t c = text.data[i];
+
+        if (c >= 0x20 && c != '"' && c != '\\' && (c != 0x7f || style == JSON_STYLE_MINIMAL))
             continue;
         buf_append(out, text.data + from, i - from);
-        escape(out, text.data[i]);
+        escape(out, c, style);
         from = i + 1;
     }
     if (text.len > from)
         buf_append(out, text.data + from, text.len - from);
+}
+
+void json_quote(struct buf *out, struct bytes text, enum json_style style)
+{
+    buf_reserve(out, text.len + 2); /* enough for most: a response has thousands of these */
     buf_byte(out, '"');
+    json_escape(out, text, style);
+    buf_byte(out, '"');
+}
+
+void json_text(struct buf *out, struct bytes text)
+{
+    separate(out);
+    json_quote(out, text, JSON_STYLE_SHORT);
 }
 
 void json_name(struct buf *out, const char *name)
@@ -130,18 +144,6 @@ void json_texts_of(struct buf *out, const char *name, const struct bytes *texts,
     for (uint32_t i = 0; i < n; i++)
         json_text(out, texts[i]);
     json_close(out, ']');
-}
-
-void json_pairs_of(struct buf *out, const char *name, const struct pair *pairs, uint32_t n)
-{
-    json_name(out, name);
-    json_open(out, '{');
-    for (uint32_t i = 0; i < n; i++) {
-        json_text(out, pairs[i].key);
-        buf_byte(out, ':');
-        json_text(out, pairs[i].value);
-    }
-    json_close(out, '}');
 }
 
 void json_base64_of(struct buf *out, const char *name, struct bytes in)
