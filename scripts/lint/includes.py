@@ -16,13 +16,13 @@ LIBRARIES = {
     "jsonschema": {"jansson", "float"}, "regex": {"pcre2"},
     "gossip": {"zstd"}, "bus/rpc": {"jansson"},
     "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"},
-    "compose": {"yaml", "jansson"}, "oidc": {"curl", "jansson"},
+    "compose": {"yaml", "jansson"}, "oidc": {"jansson"},
     "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
     "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium", "zstd"},
     "backup": {"jansson", "sodium"}, "remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
-    "earn/daemon": {"curl", "jansson", "sodium"},
-    "cmd": {"czmq", "zmq", "sodium", "gnutls", "lmdb", "libfyaml", "jansson", "curl", "systemd"},
+    "earn/daemon": {"jansson", "sodium"},
+    "cmd": {"czmq", "zmq", "sodium", "gnutls", "lmdb", "libfyaml", "jansson", "systemd"},
 }
 # Folders that a layer below would allow, and the design does not: the machine never reads the store.
 FORBIDDEN = {"peer": {"os", "store", "spec", "view", "query"}}

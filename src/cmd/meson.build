@@ -353,7 +353,7 @@ programs += {'kith-earn': {
         '../earn/daemon/earn_settings.c',
         '../earn/daemon/earn_status.c',
     ),
-    'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, kith_earn_dep, kith_runtime_dep, curl, jansson, sodium, threads],
+    'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, kith_earn_dep, kith_runtime_dep, jansson, sodium, threads],
     'install': get_option('libexecdir') / 'kith',
 }}
 

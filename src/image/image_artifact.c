@@ -127,12 +127,13 @@ static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_so
 }
 
 /* A proxy on this host would connect to a loopback address unchecked. */
-static void bypass_proxy_for_loopback(const struct curl_easy_calls *c, CURL *easy)
+static void bypass_proxy_for_loopback(const struct curl_calls *c, CURL *easy)
 {
     const char *own = getenv("no_proxy") != NULL ? getenv("no_proxy") : getenv("NO_PROXY");
     struct arena mem = {0};
     if (own == NULL || strcmp(own, "*") != 0) /* the wildcard counts only alone */
-        c->set(easy, CURLOPT_NOPROXY, arena_printf(&mem, "127.0.0.0/8,%s", own != NULL ? own : ""));
+        c->easy_setopt(easy, CURLOPT_NOPROXY,
+                       arena_printf(&mem, "127.0.0.0/8,%s", own != NULL ? own : ""));
     arena_deinit(&mem);
 }
 
@@ -141,10 +142,10 @@ int artifact_get(const char *url, const char *file)
     char why[CURL_ERROR_SIZE] = "";
     const char *mark = getenv(IMAGES_MARK);
     struct confinement confinement = {.mark = mark != NULL ? (uint32_t)strtoul(mark, NULL, 10) : 0};
-    struct curl_easy_calls c;
+    const struct curl_calls *c = curl_calls_load();
     long status = 0;
-    if (!curl_calls_load(&c)) {
-        fputs("libcurl.so.4 cannot be loaded: install libcurl4\n", stderr);
+    if (c == NULL) {
+        fputs(CURL_CALLS_MISSING "\n", stderr);
         return FETCH_ELSEWHERE;
     }
     FILE *out = fopen(file, "we");
@@ -152,32 +153,31 @@ int artifact_get(const char *url, const char *file)
         fprintf(stderr, "%s: %s\n", file, strerror(errno));
         return FETCH_ELSEWHERE;
     }
-    CURL *easy = c.init();
-    c.set(easy, CURLOPT_URL, url);
-    c.set(easy, CURLOPT_ERRORBUFFER, why);
-    c.set(easy, CURLOPT_WRITEDATA, out);
-    c.set(easy, CURLOPT_FAILONERROR, 1L);
-    c.set(easy, CURLOPT_FOLLOWLOCATION, 1L);
-    c.set(easy, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
-    c.set(easy, CURLOPT_PROTOCOLS_STR, "http,https,file");
-    c.set(easy, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
-    c.set(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
-    c.set(easy, CURLOPT_OPENSOCKETDATA, &confinement);
+    CURL *easy = c->easy_init();
+    c->easy_setopt(easy, CURLOPT_URL, url);
+    c->easy_setopt(easy, CURLOPT_ERRORBUFFER, why);
+    c->easy_setopt(easy, CURLOPT_WRITEDATA, out);
+    c->easy_setopt(easy, CURLOPT_FAILONERROR, 1L);
+    c->easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 1L);
+    c->easy_setopt(easy, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
+    c->easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https,file");
+    c->easy_setopt(easy, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
+    c->easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+    c->easy_setopt(easy, CURLOPT_OPENSOCKETDATA, &confinement);
     if (confinement.mark != 0)
-        bypass_proxy_for_loopback(&c, easy);
-    c.set(easy, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
-    c.set(easy, CURLOPT_USERAGENT, "kith");
-    CURLcode code = c.perform(easy);
-    c.get(easy, CURLINFO_RESPONSE_CODE, &status);
+        bypass_proxy_for_loopback(c, easy);
+    c->easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
+    c->easy_setopt(easy, CURLOPT_USERAGENT, "kith");
+    CURLcode code = c->easy_perform(easy);
+    c->easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     if (fclose(out) != 0 && code == CURLE_OK)
         code = CURLE_WRITE_ERROR;
     bool refused = code == CURLE_COULDNT_CONNECT && confinement.refused[0] != '\0';
     if (refused)
         fprintf(stderr, "fetching from %s needs a token with run on node:*\n", confinement.refused);
     else if (code != CURLE_OK)
-        fprintf(stderr, "%s\n", why[0] != '\0' ? why : c.text(code));
-    c.cleanup(easy);
-    c.end();
+        fprintf(stderr, "%s\n", why[0] != '\0' ? why : c->easy_strerror(code));
+    c->easy_cleanup(easy);
     return refused ? FETCH_WRONG : judge(code, status);
 }
 

@@ -1,23 +1,11 @@
 #include "oidc/fetch.h"
 
-#include "os/curl_calls.h"
+#include "os/http_client.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
-
-#define HEADER_MAX 256
-
-static struct curl_easy_calls curl;
-static bool curl_loaded;
-
-static void load_curl(void)
-{
-    curl_loaded = curl_calls_load(&curl);
-}
 
 void oidc_encode(struct buf *out, const char *value)
 {
@@ -59,79 +47,36 @@ bool oidc_is_loopback(const char *url)
            (inet_pton(AF_INET, host, &address) == 1 && ntohl(address.s_addr) >> 24 == 127);
 }
 
-static size_t take_body(const char *data, size_t size, size_t count, void *arg)
-{
-    struct buf *body = arg;
-
-    if (body->len + size * count > OIDC_RESPONSE_MAX)
-        return 0;
-    buf_append(body, data, size * count);
-    return size * count;
-}
-
-static size_t take_header(const char *data, size_t size, size_t count, void *arg)
-{
-    static const char name[] = "cache-control:", directive[] = "max-age=";
-    char line[HEADER_MAX] = {0};
-
-    memcpy(line, data, size * count < sizeof(line) ? size * count : sizeof(line) - 1);
-    const char *found = strcasestr(line, directive);
-
-    if (found && strncasecmp(line, name, strlen(name)) == 0)
-        *(long *)arg = strtol(found + strlen(directive), NULL, 10);
-    return size * count;
-}
-
-static void set_options(CURL *easy, const struct oidc_request *r, struct buf *body)
-{
-    const char *authority = getenv("SSL_CERT_FILE");
-
-    curl.set(easy, CURLOPT_URL, r->url);
-    curl.set(easy, CURLOPT_NOSIGNAL, 1L);
-    curl.set(easy, CURLOPT_USERAGENT, "kith");
-    curl.set(easy, CURLOPT_TIMEOUT, OIDC_TIMEOUT_S);
-    curl.set(easy, CURLOPT_WRITEFUNCTION, take_body);
-    curl.set(easy, CURLOPT_WRITEDATA, body);
-    if (oidc_is_loopback(r->url))
-        curl.set(easy, CURLOPT_NOPROXY, "*");
-    if (authority && *authority)
-        curl.set(easy, CURLOPT_CAINFO, authority);
-    if (r->body)
-        curl.set(easy, CURLOPT_POSTFIELDS, r->body);
-    if (r->user) {
-        curl.set(easy, CURLOPT_USERNAME, r->user);
-        curl.set(easy, CURLOPT_PASSWORD, r->password);
-    }
-    if (r->ret_max_age_s) {
-        curl.set(easy, CURLOPT_HEADERFUNCTION, take_header);
-        curl.set(easy, CURLOPT_HEADERDATA, r->ret_max_age_s);
-    }
-}
-
 /* Returns the status, or 0 with the reason in *why. */
 static long perform(const struct oidc_request *r, struct buf *body, struct buf *why)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    long status = 0;
+    const char *authority = getenv("SSL_CERT_FILE");
+    struct http_call call = {
+        .url = r->url,
+        .has_body = r->body != NULL,
+        .body = bytes_str(r->body ? r->body : ""),
+        .user_agent = "kith",
+        .user = r->user,
+        .password = r->password,
+        .uses_proxy = !oidc_is_loopback(r->url),
+        .ca_file = authority && *authority ? authority : NULL,
+        .timeout_us = OIDC_TIMEOUT_S * KITH_SEC,
+        .read_max_bytes = OIDC_RESPONSE_MAX,
+    };
+    struct http_client *client = http_client_new();
+    struct http_response got = http_client_send(client, &call, /* cancel_fd= */ -1);
 
-    pthread_once(&once, load_curl);
-    CURL *easy = curl_loaded ? curl.init() : NULL;
-
-    if (!easy) {
+    if (got.failure == HTTP_FAILURE_NO_LIBRARY)
         buf_str(why, "single sign-on needs libcurl, which Debian has in the package libcurl4");
-        return 0;
-    }
-    set_options(easy, r, body);
-    CURLcode code = curl.perform(easy);
-
-    if (code == CURLE_OK)
-        curl.get(easy, CURLINFO_RESPONSE_CODE, &status);
-    else
+    else if (got.failure)
         buf_printf(why, "%s: %s", r->url,
-                   code == CURLE_WRITE_ERROR ? "the response is larger than 1 MiB"
-                                             : curl.text(code));
-    curl.cleanup(easy);
-    return status;
+                   got.failure == HTTP_FAILURE_TOO_LARGE ? "the response is larger than 1 MiB"
+                                                         : got.summary);
+    if (got.has_max_age && r->ret_max_age_s)
+        *r->ret_max_age_s = got.max_age_s;
+    buf_append(body, got.body.data, got.body.len);
+    http_client_free(client);
+    return got.failure ? 0 : got.status;
 }
 
 /* As Kith says it, or as OAuth does. */

@@ -1,5 +1,5 @@
 # Layer 6: requests to OpenID Connect issuers, for kith and kithd.
-kith_oidc_deps = [kith_base_dep, kith_os_dep, kith_wire_dep, curl_header, jansson]
+kith_oidc_deps = [kith_base_dep, kith_os_dep, kith_wire_dep, jansson]
 kith_oidc = static_library(
     'kith_oidc',
     files('fetch.c', 'issuer.c'),

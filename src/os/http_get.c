@@ -21,7 +21,7 @@ struct request {
 };
 
 struct http_get {
-    struct curl_calls curl;
+    const struct curl_calls *curl;
     int epoll_fd;
     uint32_t tag;
     CURLM *multi;
@@ -97,15 +97,14 @@ static bool open_multi(struct http_get *h)
 {
     if (h->multi != NULL)
         return true;
-    if (h->curl.library == NULL && !curl_calls_load_multi(&h->curl))
+    h->curl = curl_calls_load();
+    if (h->curl == NULL)
         return false;
-    if (h->curl.global_init(CURL_GLOBAL_NOTHING) != CURLE_OK)
-        return false;
-    h->multi = h->curl.multi_init();
-    h->curl.multi_setopt(h->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
-    h->curl.multi_setopt(h->multi, CURLMOPT_SOCKETDATA, h);
-    h->curl.multi_setopt(h->multi, CURLMOPT_TIMERFUNCTION, on_timer);
-    h->curl.multi_setopt(h->multi, CURLMOPT_TIMERDATA, h);
+    h->multi = h->curl->multi_init();
+    h->curl->multi_setopt(h->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
+    h->curl->multi_setopt(h->multi, CURLMOPT_SOCKETDATA, h);
+    h->curl->multi_setopt(h->multi, CURLMOPT_TIMERFUNCTION, on_timer);
+    h->curl->multi_setopt(h->multi, CURLMOPT_TIMERDATA, h);
     return true;
 }
 
@@ -115,11 +114,9 @@ void http_get_free(struct http_get *h)
         return;
     if (h->last != NULL)
         http_get_cancel(h, h->last);
-    if (h->multi != NULL) {
-        h->curl.multi_cleanup(h->multi);
-        h->curl.global_cleanup();
-    }
-    mem_free(h); /* the library stays: others of its libraries cannot be unloaded safely */
+    if (h->multi != NULL)
+        h->curl->multi_cleanup(h->multi);
+    mem_free(h);
 }
 
 static curl_socket_t open_unless_link_local(void *arg, curlsocktype purpose,
@@ -137,7 +134,7 @@ static curl_socket_t open_unless_link_local(void *arg, curlsocktype purpose,
 /* What this asks, beside what all have in common. */
 static void set_question(struct http_get *h, struct request *r, const struct http_question *q)
 {
-    const struct curl_calls *c = &h->curl;
+    const struct curl_calls *c = h->curl;
     long version = strncmp(q->url, "https", 5) == 0 ? CURL_HTTP_VERSION_2TLS
                                                     : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
     r->headers = c->slist_append(NULL, "Content-Type:"); /* none of libcurl's own */
@@ -173,10 +170,10 @@ void *http_get_start(struct http_get *h, const struct http_question *q, void *ow
                      const char **ret_why)
 {
     if (!open_multi(h)) {
-        *ret_why = "libcurl.so.4 cannot be loaded: install libcurl4";
+        *ret_why = CURL_CALLS_MISSING;
         return NULL;
     }
-    const struct curl_calls *c = &h->curl;
+    const struct curl_calls *c = h->curl;
     struct request *r = mem_alloc(sizeof *r);
     r->easy = c->easy_init();
     r->owner = owner;
@@ -201,10 +198,10 @@ void *http_get_start(struct http_get *h, const struct http_question *q, void *ow
 void http_get_cancel(struct http_get *h, void *handle)
 {
     struct request *r = handle;
-    h->curl.multi_remove_handle(h->multi, r->easy);
-    h->curl.easy_cleanup(r->easy);
-    h->curl.slist_free_all(r->headers);
-    h->curl.slist_free_all(r->connect_to);
+    h->curl->multi_remove_handle(h->multi, r->easy);
+    h->curl->easy_cleanup(r->easy);
+    h->curl->slist_free_all(r->headers);
+    h->curl->slist_free_all(r->connect_to);
     mem_free(r);
 }
 
@@ -214,7 +211,7 @@ void http_get_ready(struct http_get *h, int fd, bool in, bool out, bool err)
     int mask =
         (in ? CURL_CSELECT_IN : 0) | (out ? CURL_CSELECT_OUT : 0) | (err ? CURL_CSELECT_ERR : 0);
     if (h->multi != NULL)
-        h->curl.multi_socket_action(h->multi, fd, mask, &running);
+        h->curl->multi_socket_action(h->multi, fd, mask, &running);
 }
 
 void http_get_time(struct http_get *h, kith_time now_us)
@@ -223,7 +220,7 @@ void http_get_time(struct http_get *h, kith_time now_us)
     if (now_us < h->at_us)
         return;
     h->at_us = KITH_NEVER;
-    h->curl.multi_socket_action(h->multi, CURL_SOCKET_TIMEOUT, 0, &running);
+    h->curl->multi_socket_action(h->multi, CURL_SOCKET_TIMEOUT, 0, &running);
 }
 
 kith_time http_get_deadline(const struct http_get *h)
@@ -236,13 +233,13 @@ static void read_result(struct http_get *h, const struct request *r, CURLcode co
 {
     char *redirect = NULL;
     *ret = (struct http_result){.owner = r->owner,
-                                .why = h->curl.easy_strerror(code),
+                                .why = h->curl->easy_strerror(code),
                                 .body = bytes_of(r->kept, r->kept_n),
                                 .grpc_status = r->grpc_status,
                                 .connected = code == CURLE_OK};
     if (code == CURLE_OK || code == CURLE_WRITE_ERROR) {
-        h->curl.easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &ret->status);
-        h->curl.easy_getinfo(r->easy, CURLINFO_REDIRECT_URL, &redirect);
+        h->curl->easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &ret->status);
+        h->curl->easy_getinfo(r->easy, CURLINFO_REDIRECT_URL, &redirect);
     }
     ret->redirect = redirect;
 }
@@ -257,12 +254,12 @@ bool http_get_result(struct http_get *h, struct http_result *ret)
     if (h->multi == NULL)
         return false;
     do
-        m = h->curl.multi_info_read(h->multi, &left);
+        m = h->curl->multi_info_read(h->multi, &left);
     while (m != NULL && m->msg != CURLMSG_DONE);
     if (m == NULL)
         return false;
     CURLcode code = m->data.result;
-    h->curl.easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &h->last);
+    h->curl->easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &h->last);
     read_result(h, h->last, code, ret);
     return true;
 }

@@ -14,7 +14,7 @@ static const struct effect_telemetry config;
 static void read_response(struct bytes body, long status, const char *type)
 {
     struct otlp_outcome o = otlp_response_read(
-        &(struct http_post_result){.status = status, .content_type = type, .body = body}, &config);
+        &(struct http_response){.status = status, .content_type = type, .body = body}, &config);
 
     assert(wire_text_ok(bytes_str(o.message)) && !strpbrk(o.message, "\n\x1b"));
 }

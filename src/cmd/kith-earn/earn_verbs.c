@@ -4,6 +4,7 @@
 #include "cmd/kith/ask.h"
 #include "earn/daemon/earn_settings.h"
 #include "earn/raw_json.h"
+#include "os/curl_calls.h"
 #include "spec/units.h"
 #include "view/rfc3339.h"
 
@@ -412,7 +413,8 @@ int kith_earn(struct kith *k)
 
     while (verbs[i].run != earn_show && strcmp(verbs[i].name, k->verb->name) != 0)
         i++;
-    curl_global_init(CURL_GLOBAL_DEFAULT);
+    if (!curl_calls_load())
+        return kith_failed(CURL_CALLS_MISSING);
     json_object_seed(0); /* before there are threads */
     find_own_peer(k);
     int status = api_find(&place, k);
@@ -420,6 +422,5 @@ int kith_earn(struct kith *k)
     if (status == KITH_DONE)
         status = verbs[i].run(k, &a);
     fetch_deinit(&a.fetch);
-    curl_global_cleanup();
     return status;
 }

@@ -9,7 +9,7 @@ enum { RESPONSE_PARTIAL_SUCCESS = 1 };
 enum { PARTIAL_REJECTED = 1, PARTIAL_MESSAGE = 2 };
 enum { STATUS_MESSAGE = 2 }; /* google.rpc.Status */
 
-static bool has_type(const struct http_post_result *r, const char *type)
+static bool has_type(const struct http_response *r, const char *type)
 {
     return strncasecmp(r->content_type, type, strlen(type)) == 0;
 }
@@ -47,7 +47,7 @@ static void set_message(struct otlp_outcome *o, const char *what, struct bytes d
     arena_deinit(&mem);
 }
 
-static void read_success(struct otlp_outcome *o, const struct http_post_result *r,
+static void read_success(struct otlp_outcome *o, const struct http_response *r,
                          const struct effect_telemetry *config)
 {
     if (has_type(r, "text/html")) {
@@ -67,7 +67,7 @@ static void read_success(struct otlp_outcome *o, const struct http_post_result *
             text, config);
 }
 
-static struct bytes failure_text(const struct http_post_result *r)
+static struct bytes failure_text(const struct http_response *r)
 {
     if (has_type(r, "application/x-protobuf"))
         return protobuf_find(r->body, STATUS_MESSAGE).bytes;
@@ -75,7 +75,7 @@ static struct bytes failure_text(const struct http_post_result *r)
                                                                         : (struct bytes){0};
 }
 
-struct otlp_outcome otlp_response_read(const struct http_post_result *r,
+struct otlp_outcome otlp_response_read(const struct http_response *r,
                                        const struct effect_telemetry *config)
 {
     struct otlp_outcome o = {.status = r->status};

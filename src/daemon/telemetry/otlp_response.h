@@ -1,10 +1,12 @@
 #ifndef KITH_DAEMON_OTLP_RESPONSE_H
 #define KITH_DAEMON_OTLP_RESPONSE_H
 /* What the response of an OTLP/HTTP receiver means. Source: the OTLP specification, "OTLP/HTTP Response". No I/O. */
-#include "os/http_post.h"
+#include "os/http_client.h"
 #include "wire/gen/telemetry.h"
 
-#define OTLP_RETRY_AFTER_MAX (5 * KITH_MIN) /* a longer Retry-After is shortened to this */
+#define OTLP_RETRY_AFTER_MAX   (5 * KITH_MIN) /* a longer Retry-After is shortened to this */
+#define OTLP_RESPONSE_READ_MAX (1u << 20)     /* bytes of a body that are read */
+#define OTLP_RESPONSE_KEPT_MAX 4096           /* and those that are interpreted */
 
 enum otlp_verdict {
     OTLP_ACCEPTED,  /* perhaps without some items: see `rejected` */
@@ -22,7 +24,7 @@ struct otlp_outcome {
 };
 
 /* A receiver's text that quotes one of the secrets of `config` is withheld. `retry_us` is only the Retry-After. */
-struct otlp_outcome otlp_response_read(const struct http_post_result *r,
+struct otlp_outcome otlp_response_read(const struct http_response *r,
                                        const struct effect_telemetry *config);
 
 #endif

@@ -8,8 +8,8 @@
 struct otlp_sender {
     struct telemetry_task *task;
     struct arena mem;
-    struct http_post_config config;
-    struct http_post *client;
+    struct http_call call;
+    struct http_client *client;
     kith_time backoff_us; /* 0: the last attempt needed no retry */
 };
 
@@ -32,8 +32,8 @@ static void list_headers(struct otlp_sender *s)
             lines[n++] = header_line(settings->headers[i].key, value, &s->mem);
     for (uint32_t i = 0; i < config->secrets_n; i++)
         lines[n++] = header_line(settings->secret_headers[i].key, config->secrets[i], &s->mem);
-    s->config.headers = lines;
-    s->config.headers_n = n;
+    s->call.headers = lines;
+    s->call.headers_n = n;
 }
 
 struct otlp_sender *otlp_sender_new(struct telemetry_task *task)
@@ -42,19 +42,21 @@ struct otlp_sender *otlp_sender_new(struct telemetry_task *task)
     struct buf url = {0};
     s->task = task;
     (void)telemetry_rules_url(&url, &task->config->settings, task->sink);
-    s->config.url = arena_str(&s->mem, buf_bytes(&url));
-    s->config.user_agent =
-        arena_printf(&s->mem, "kith/" BYTES_FMT, BYTES_ARG(task->config->version));
-    s->config.ca_certificates = task->config->settings.ca_certificates;
+    s->call.url = arena_str(&s->mem, buf_bytes(&url));
+    s->call.user_agent = arena_printf(&s->mem, "kith/" BYTES_FMT, BYTES_ARG(task->config->version));
+    s->call.ca_certificates = task->config->settings.ca_certificates;
     list_headers(s);
-    s->client = http_post_new(&s->config);
+    s->call.has_body = true;
+    s->call.read_max_bytes = OTLP_RESPONSE_READ_MAX;
+    s->call.kept_max_bytes = OTLP_RESPONSE_KEPT_MAX;
+    s->client = http_client_new();
     buf_deinit(&url);
     return s;
 }
 
 void otlp_sender_free(struct otlp_sender *s)
 {
-    http_post_free(s->client);
+    http_client_free(s->client);
     arena_deinit(&s->mem);
     mem_free(s);
 }
@@ -94,7 +96,10 @@ static struct otlp_outcome attempt(struct otlp_sender *s, struct bytes body, uin
     if (config->problem.len > 0) {
         snprintf(o.message, sizeof o.message, BYTES_FMT, BYTES_ARG(config->problem));
     } else {
-        struct http_post_result r = http_post_send(s->client, body, timeout_us, cancel_fd);
+        struct http_call call = s->call;
+        call.body = body;
+        call.timeout_us = timeout_us;
+        struct http_response r = http_client_send(s->client, &call, cancel_fd);
         o = otlp_response_read(&r, config);
     }
     record_outcome(s, &o, items);

@@ -59,7 +59,7 @@ static void explain(struct api *a)
         text_keep_printf(a->why, sizeof(a->why),
                          "this needs the token in %s, which you cannot read", a->place->token_file);
     else
-        text_keep(a->why, sizeof(a->why), *text ? bytes_str(text) : buf_bytes(&a->fetch.body));
+        text_keep(a->why, sizeof(a->why), *text ? bytes_str(text) : a->fetch.body);
     json_decref(answer);
 }
 
@@ -145,7 +145,7 @@ int key_put(struct api *a, const char *name, struct bytes value, uint64_t index)
 
     if (status != 200)
         return KEY_FAILED;
-    if (bytes_starts(buf_bytes(&a->fetch.body), bytes_str("true")))
+    if (bytes_starts(a->fetch.body, bytes_str("true")))
         return 0;
     text_keep_printf(a->why, sizeof(a->why), "another host has changed kith/earn/%s meanwhile",
                      name);

@@ -32,7 +32,7 @@ struct flight { /* a poll that is under way */
 
 struct poller {
     struct api api;
-    CURLM *multi;
+    struct http_group *requests;
     struct flight *flights[ACCOUNTS_MAX];
     struct terms terms;
     struct cashbook books[ACCOUNTS_MAX];
@@ -123,13 +123,12 @@ static void send_next(struct poller *p, struct flight *f)
         buf_printf(&url, "%s%s", f->account.url, buf_cstr(&path));
     if (*key && !step->of_chain)
         buf_printf(&header, "%s%s", adapters[f->account.protocol]->scheme, key);
-    fetch_prepare(&f->fetch, &(struct fetch_request){
-                                 .url = buf_cstr(&url),
-                                 .authorization = header.len ? buf_cstr(&header) : NULL,
-                                 .body = buf_bytes(&body),
-                                 .within_us = f->began_us + f->account.deadline_s * KITH_SEC -
-                                              clock_now_us()});
-    curl_multi_add_handle(p->multi, f->fetch.easy);
+    fetch_start(&f->fetch, p->requests,
+                &(struct fetch_request){
+                    .url = buf_cstr(&url),
+                    .authorization = header.len ? buf_cstr(&header) : NULL,
+                    .body = buf_bytes(&body),
+                    .within_us = f->began_us + f->account.deadline_s * KITH_SEC - clock_now_us()});
     buf_deinit(&path);
     buf_deinit(&body);
     buf_deinit(&url);
@@ -157,14 +156,12 @@ static bool is_counted_already(const struct poller *p, struct flight *f)
 static void land(struct poller *p, struct flight *f, bool read)
 {
     int64_t now_s = clock_wall_us() / KITH_SEC;
-    curl_off_t retry_s = 0;
+    int64_t retry_s = read ? 0 : f->fetch.retry_after_s;
 
     if (read && !is_counted_already(p, f))
         cashbook_enter(&f->book, &f->account, &f->poll.reading, now_s);
     else
         cashbook_fail(&f->book, f->poll.trouble, now_s);
-    if (!read && f->fetch.easy)
-        curl_easy_getinfo(f->fetch.easy, CURLINFO_RETRY_AFTER, &retry_s);
     if (f->book.failures == 1)
         kith_tell("%s: %s", f->account.name, f->book.trouble);
     cashbook_schedule(&f->book, &f->account, retry_s, randombytes_random());
@@ -173,14 +170,13 @@ static void land(struct poller *p, struct flight *f, bool read)
     f->landed = true;
 }
 
-static void take_answer(struct poller *p, struct flight *f, CURLcode code)
+static void take_answer(struct poller *p, struct flight *f, const struct http_response *response)
 {
     enum poll_result result = POLL_FAILED;
 
-    curl_multi_remove_handle(p->multi, f->fetch.easy);
-    fetch_ended(&f->fetch, code);
+    fetch_ended(&f->fetch, response);
     if (f->fetch.status)
-        result = poll_take(&f->poll, f->fetch.status, buf_bytes(&f->fetch.body));
+        result = poll_take(&f->poll, f->fetch.status, f->fetch.body);
     else
         text_keep_printf(
             f->poll.trouble, REMARK_SIZE, "%s%s",
@@ -215,10 +211,8 @@ static void take_off(struct poller *p, const struct account *a, const struct cas
         land(p, f, /* read= */ false);
 }
 
-static void flight_free(struct poller *p, struct flight **f)
+static void flight_free(struct flight **f)
 {
-    if ((*f)->fetch.easy)
-        curl_multi_remove_handle(p->multi, (*f)->fetch.easy);
     fetch_deinit(&(*f)->fetch);
     sodium_memzero((*f)->secret.data, (*f)->secret.cap);
     buf_deinit(&(*f)->secret);
@@ -268,7 +262,7 @@ static void write_books(struct poller *p)
             if (!(*f)->book.failures)
                 keep_snapshot(p, *f);
         }
-        flight_free(p, f);
+        flight_free(f);
     }
 }
 
@@ -358,16 +352,14 @@ static void keep_pools_idle(struct poller *p)
 
 static void take_answers(struct poller *p)
 {
-    const CURLMsg *m;
-    int left;
+    struct http_response response;
 
-    curl_multi_perform(p->multi, &left);
-    while ((m = curl_multi_info_read(p->multi, &left)) != NULL) {
+    for (const struct http_client *c; (c = http_group_next(p->requests, &response)) != NULL;) {
         struct flight **f = p->flights;
 
-        while (!*f || (*f)->fetch.easy != m->easy_handle)
+        while (!*f || (*f)->fetch.client != c)
             f++;
-        take_answer(p, *f, m->data.result);
+        take_answer(p, *f, &response);
     }
 }
 
@@ -377,7 +369,7 @@ void poller_run(const struct api_place *place)
     kith_time round_us = 0;
 
     p->api.place = place;
-    p->multi = curl_multi_init();
+    p->requests = http_group_new();
     while (!earn_ends()) {
         if (clock_now_us() >= round_us) {
             round_us = clock_now_us() + ROUND_US;
@@ -386,13 +378,13 @@ void poller_run(const struct api_place *place)
         keep_pools_idle(p);
         take_answers(p);
         write_books(p);
-        curl_multi_poll(p->multi, NULL, 0, WAKE_MS, NULL);
+        (void)http_group_wait(p->requests, WAKE_MS * KITH_MS, /* fd= */ -1);
     }
     for (struct flight **f = p->flights; f < p->flights + ACCOUNTS_MAX; f++) {
         if (*f)
-            flight_free(p, f);
+            flight_free(f);
     }
-    curl_multi_cleanup(p->multi);
+    http_group_free(p->requests);
     fetch_deinit(&p->api.fetch);
     mem_free(p);
 }

@@ -90,7 +90,7 @@ static bool limit(struct api *a, const char *service, int64_t millis)
 
     if (api_ask(a, "GET", (struct bytes){0}, "/api/v1/services/%s/file", service) != 200)
         return false;
-    struct bytes text = arena_bytes(&mem, buf_bytes(&a->fetch.body));
+    struct bytes text = arena_bytes(&mem, a->fetch.body);
 
     spec_errors_init(&errors, service, text, &mem);
     bool done = (service_file_read(&file, text, &mem, &errors) == 0 && file.count == 1) ||

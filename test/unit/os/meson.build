@@ -1,5 +1,6 @@
 unit_modules = [
     'file',
+    'http_client',
     'listen',
     'log',
     'spawn',

@@ -9,11 +9,11 @@ static struct otlp_outcome read_response(long status, const char *type, const ch
 {
     const struct bytes secret = bytes_str("Bearer s3cr3t");
 
-    return otlp_response_read(&(struct http_post_result){.status = status,
-                                                         .why = "refused",
-                                                         .content_type = type,
-                                                         .body = bytes_str(body),
-                                                         .retry_after_s = retry_after_s},
+    return otlp_response_read(&(struct http_response){.status = status,
+                                                      .why = "refused",
+                                                      .content_type = type,
+                                                      .body = bytes_str(body),
+                                                      .retry_after_s = retry_after_s},
                               &(struct effect_telemetry){.secrets = &secret, .secrets_n = 1});
 }
 
@@ -53,7 +53,7 @@ static void a_web_page_is_not_a_success(void **state)
 static void a_message_is_one_bounded_line_without_secrets(void **state)
 {
     (void)state;
-    char body[HTTP_POST_KEPT_MAX] = {0};
+    char body[OTLP_RESPONSE_KEPT_MAX] = {0};
     struct otlp_outcome o = read_response(400, "text/plain", "a\nb\x1b[0m\r\n", 0);
 
     assert_string_equal(o.message, "the receiver responds with status 400: a b [0m");
