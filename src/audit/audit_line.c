@@ -1,5 +1,6 @@
 #include "audit/audit_line.h"
 
+#include "base/ascii.h"
 #include "base/json_writer.h"
 #include "calendar/civil.h"
 #include "wire/text.h"
@@ -44,17 +45,6 @@ static struct key32 hash_of(struct bytes text)
 }
 
 /* ---- writing ---- */
-
-static void put_hex(struct buf *out, struct bytes bytes)
-{
-    static const uint8_t digits[] = "0123456789abcdef";
-
-    buf_reserve(out, 2 * bytes.len);
-    for (size_t i = 0; i < bytes.len; i++) {
-        out->data[out->len++] = digits[bytes.data[i] >> 4];
-        out->data[out->len++] = digits[bytes.data[i] & 15];
-    }
-}
 
 static void put_escaped(struct buf *out, struct bytes raw)
 {
@@ -115,7 +105,7 @@ static void put_rest(struct buf *out, const struct audit_entry *e)
     put_text(out, "host", e->host);
     buf_str(out, ",\"trace\":\"");
     if (!ulid_is_zero(&e->trace))
-        put_hex(out, ulid_bytes(&e->trace));
+        ascii_print_hex(out, ulid_bytes(&e->trace));
     buf_byte(out, '"');
     put_text(out, "who", e->who);
     put_any_text(out, "accessor", e->accessor);
@@ -141,7 +131,7 @@ void audit_line_write(struct buf *out, struct audit_chain *chain, const struct a
 
     assert(e->objects_n <= AUDIT_LINE_OBJECTS && e->note.len <= TEXT_MAX);
     buf_printf(out, "{\"n\":%llu,\"prev\":\"", (unsigned long long)++chain->number);
-    put_hex(out, bytes_of(chain->hash.b, sizeof(chain->hash.b)));
+    ascii_print_hex(out, bytes_of(chain->hash.b, sizeof(chain->hash.b)));
     buf_str(out, "\",\"time\":\"");
     buf_str(out, audit_time_of(e->wall_ms).s);
     buf_str(out, "\",\"node\":\"");
@@ -264,7 +254,7 @@ struct key32 audit_line_hash_after(const struct audit_line *line, const struct k
     struct buf other = {0};
 
     buf_append(&other, take(&rest, before + HEX_BYTES).data, before);
-    put_hex(&other, bytes_of(prev->b, sizeof(prev->b)));
+    ascii_print_hex(&other, bytes_of(prev->b, sizeof(prev->b)));
     buf_append(&other, rest.data, rest.len);
     struct key32 ret = hash_of(buf_bytes(&other));
 

@@ -1,5 +1,7 @@
 #include "base/ipaddr.h"
 
+#include "base/ascii.h"
+
 #include <arpa/inet.h>
 #include <string.h>
 
@@ -57,11 +59,6 @@ static uint8_t lower(uint8_t c)
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c - 'A' + 'a') : c;
 }
 
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
-
 bool ipaddr_is_localhost(struct bytes host)
 {
     struct bytes name = bytes_str("localhost");
@@ -84,7 +81,7 @@ bool ipaddr_is_ambiguous(struct bytes host)
     for (size_t i = hex ? from + 2 : from; i < end; i++) {
         uint8_t c = lower(host.data[i]);
 
-        if (!is_digit(c) && !(hex && c >= 'a' && c <= 'f'))
+        if (!ascii_is_digit(c) && !(hex && c >= 'a' && c <= 'f'))
             return false;
     }
     return from < end && ipaddr_scope(host) == IPADDR_INVALID;
@@ -98,7 +95,7 @@ bool ipaddr_is_range(struct bytes text)
     unsigned max_bits = parse(address, bytes_of(text.data, len)), bits = 0;
 
     for (size_t i = len + 1; i < text.len; i++) {
-        if (!is_digit(text.data[i]) || bits > max_bits)
+        if (!ascii_is_digit(text.data[i]) || bits > max_bits)
             return false;
         bits = 10 * bits + (unsigned)(text.data[i] - '0');
     }

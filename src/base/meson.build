@@ -3,6 +3,7 @@ kith_base = static_library(
     'kith_base',
     files(
         'arena.c',
+        'ascii.c',
         'backup_target.c',
         'base64.c',
         'blocks.c',

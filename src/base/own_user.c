@@ -1,5 +1,7 @@
 #include "base/own_user.h"
 
+#include "base/ascii.h"
+
 #define BUILTIN_FIRST 60900u /* neither Debian nor systemd assigns ids here */
 #define DIGITS_MAX    10
 
@@ -20,12 +22,11 @@ uint32_t own_user_parse(struct bytes user)
 
     if (user.len % 2 == 0 || digits > DIGITS_MAX || user.data[digits] != ':')
         return 0;
-    for (size_t i = 0; i < digits; i++) {
-        if (user.data[i] < '0' || user.data[i] > '9' || user.data[i] != user.data[digits + 1 + i])
-            return 0;
-        id = id * 10 + (uint64_t)(user.data[i] - '0');
-    }
-    return id <= UINT32_MAX && own_user_is((uint32_t)id) ? (uint32_t)id : 0;
+    struct bytes uid = bytes_of(user.data, digits), gid = bytes_of(user.data + digits + 1, digits);
+
+    if (!bytes_equal(uid, gid) || !ascii_read_number(uid, UINT32_MAX, &id))
+        return 0;
+    return own_user_is((uint32_t)id) ? (uint32_t)id : 0;
 }
 
 uint32_t own_user_builtin(struct bytes service)

@@ -1,16 +1,13 @@
 #include "base/traceparent.h"
 
+#include "base/ascii.h"
+
 #include <string.h>
 
 #define ID_AT     3u
 #define PARENT_AT 36u
 
 static const char form[] = "00-00000000000000000000000000000000-0000000000000000-00";
-
-static int hex_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 struct ulid traceparent_id(struct bytes value)
 {
@@ -23,12 +20,12 @@ struct ulid traceparent_id(struct bytes value)
     if (value.len > len && (memcmp(value.data, "00", 2) == 0 || value.data[len] != '-'))
         return id; /* only later versions have more fields */
     for (size_t i = 0; i < len; i++) {
-        if (form[i] == '-' ? value.data[i] != '-' : hex_digit(value.data[i]) < 0)
+        if (form[i] == '-' ? value.data[i] != '-' : ascii_lower_hex_value(value.data[i]) < 0)
             return id;
     }
     for (size_t i = 0; i < sizeof(id.b); i++)
-        id.b[i] = (uint8_t)(16 * hex_digit(value.data[ID_AT + 2 * i]) +
-                            hex_digit(value.data[ID_AT + 2 * i + 1]));
+        id.b[i] = (uint8_t)(16 * ascii_lower_hex_value(value.data[ID_AT + 2 * i]) +
+                            ascii_lower_hex_value(value.data[ID_AT + 2 * i + 1]));
     return id;
 }
 

@@ -1,5 +1,7 @@
 #include "base/ulid.h"
 
+#include "base/ascii.h"
+
 #include <string.h>
 
 #define ULID_TIME_BYTES 6
@@ -82,14 +84,6 @@ static int digit(uint8_t c)
     return at ? (int)(at - alphabet) : -1;
 }
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* 8-4-4-4-12 digits. */
 static int parse_uuid(struct ulid *ret, const uint8_t *text)
 {
@@ -98,7 +92,7 @@ static int parse_uuid(struct ulid *ret, const uint8_t *text)
     for (unsigned i = 0; i < sizeof(u.b); i++) {
         if ((i == 4 || i == 6 || i == 8 || i == 10) && *text++ != '-')
             return ULID_BAD;
-        int high = hex_digit(text[0]), low = hex_digit(text[1]);
+        int high = ascii_hex_value(text[0]), low = ascii_hex_value(text[1]);
 
         if (high < 0 || low < 0)
             return ULID_BAD;

@@ -1,5 +1,7 @@
 #include "base/variables.h"
 
+#include "base/ascii.h"
+
 #include <string.h>
 
 /* The offset of `c` in text from `from` on; the text's length when it is not there. */
@@ -39,15 +41,13 @@ bool variable_next(struct bytes text, size_t from, struct variable *ret)
 bool variable_slot(struct bytes arg, uint32_t *ret_slot, struct bytes *ret_port)
 {
     size_t dot = find(arg, 0, '.');
+    uint64_t slot;
 
     *ret_slot = 0;
-    if (dot == 0 || dot > SLOT_DIGITS || dot + 1 >= arg.len)
+    if (dot > SLOT_DIGITS || dot + 1 >= arg.len ||
+        !ascii_read_number(bytes_of(arg.data, dot), UINT32_MAX, &slot))
         return false;
-    for (size_t k = 0; k < dot; k++) {
-        if (arg.data[k] < '0' || arg.data[k] > '9')
-            return false;
-        *ret_slot = *ret_slot * 10 + (uint32_t)(arg.data[k] - '0');
-    }
+    *ret_slot = (uint32_t)slot;
     *ret_port = bytes_of(arg.data + dot + 1, arg.len - dot - 1);
     return true;
 }

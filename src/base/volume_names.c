@@ -1,15 +1,12 @@
 #include "base/volume_names.h"
 
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
+#include "base/ascii.h"
 
 bool volume_name_ok(struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
         uint8_t c = name.data[i];
-        bool alphanumeric = is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        bool alphanumeric = ascii_is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 
         if (!alphanumeric && (i == 0 || (c != '_' && c != '.' && c != '-')))
             return false;
@@ -52,7 +49,7 @@ bool volume_reference_ok(struct bytes name)
 bool blob_digest_ok(struct bytes digest)
 {
     for (size_t i = 0; i < digest.len; i++) {
-        if (!is_digit(digest.data[i]) && (digest.data[i] < 'a' || digest.data[i] > 'f'))
+        if (!ascii_is_digit(digest.data[i]) && (digest.data[i] < 'a' || digest.data[i] > 'f'))
             return false;
     }
     return digest.len == BLOB_DIGEST_LEN;

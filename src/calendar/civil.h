@@ -19,5 +19,10 @@ uint32_t civil_weekday(int64_t days);      /* 0: Sunday */
 int64_t civil_floor(int64_t a, int64_t b); /* a / b, rounded down; b > 0 */
 /* "2026-12-24 03:00:00 UTC", of Unix milliseconds. */
 void civil_print(struct buf *out, int64_t ms);
+/*
+ * Reads an RFC 3339 time as Unix milliseconds. A space may replace the T, and a time without an offset is UTC. Days up
+ * to 31 are accepted in every month, and carry over into the next. False: it is no such time.
+ */
+bool civil_read_time(struct bytes t, int64_t *ret_ms);
 
 #endif

@@ -1,5 +1,6 @@
 #include "client/address.h"
 
+#include "base/ascii.h"
 #include "kith/client.h"
 
 #include <netdb.h>
@@ -25,14 +26,9 @@ static size_t count(struct bytes text, char c)
 /* A decimal port, 1 to 65535. */
 static bool port_ok(struct bytes text)
 {
-    unsigned port = 0;
+    uint64_t port;
 
-    for (size_t i = 0; i < text.len && port <= 65535; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9')
-            return false;
-        port = port * 10 + (unsigned)(text.data[i] - '0');
-    }
-    return port >= 1 && port <= 65535;
+    return ascii_read_number(text, UINT16_MAX, &port) && port >= 1;
 }
 
 static bool host_ok(struct bytes text)

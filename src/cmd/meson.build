@@ -8,6 +8,7 @@ source_root_dep = declare_dependency(compile_args: '-DKITH_SOURCE_ROOT="@0@"'.fo
 # all of Kith's would give, takes longer than what it does. So it is static, of these parts alone.
 run_parts = files(
     '../base/arena.c',
+    '../base/ascii.c',
     '../base/base64.c',
     '../base/buf.c',
     '../base/bytes.c',
@@ -21,6 +22,7 @@ run_parts = files(
     '../base/volume_names.c',
     '../network/network_range.c',
     '../os/clock.c',
+    '../os/file.c',
     '../os/logfmt.c',
     '../os/procfs.c',
     '../os/spawn.c',

@@ -1,5 +1,6 @@
 #include "http/api_token.h"
 
+#include "base/ascii.h"
 #include "os/file.h"
 #include "store/identity.h"
 
@@ -11,8 +12,7 @@ static int make(const char *path, struct buf *ret, struct buf *why)
     struct buf line = {0};
 
     identity_random(secret, sizeof(secret));
-    for (size_t i = 0; i < sizeof(secret); i++)
-        buf_printf(ret, "%02x", secret[i]);
+    ascii_print_hex(ret, bytes_of(secret, sizeof(secret)));
     buf_append(&line, ret->data, ret->len);
     buf_byte(&line, '\n');
     int r = file_write(path, buf_bytes(&line), 0600);

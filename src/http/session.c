@@ -1,5 +1,6 @@
 #include "http/session.h"
 
+#include "base/ascii.h"
 #include "http/target.h"
 #include "pki/keys.h"
 
@@ -28,8 +29,7 @@ static bool is_same(struct bytes a, struct bytes b)
 
 static void print_hex(struct buf *out, const struct key32 *key)
 {
-    for (size_t i = 0; i < sizeof(key->b); i++)
-        buf_printf(out, "%02x", key->b[i]);
+    ascii_print_hex(out, bytes_of(key->b, sizeof(key->b)));
 }
 
 /* "SECONDS.HASH" */

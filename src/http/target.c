@@ -1,18 +1,11 @@
 #include "http/target.h"
 
+#include "base/ascii.h"
 #include "wire/text.h"
 
 #include <string.h>
 
 /* ---- escapes ---- */
-
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
 
 /* 0, or TARGET_BAD. */
 static int unescape(struct bytes in, bool plus_is_blank, struct bytes *ret, struct arena *mem)
@@ -24,8 +17,8 @@ static int unescape(struct bytes in, bool plus_is_blank, struct bytes *ret, stru
         uint8_t c = in.data[i];
 
         if (c == '%') {
-            int high = i + 2 < in.len ? hex_digit(in.data[i + 1]) : -1;
-            int low = i + 2 < in.len ? hex_digit(in.data[i + 2]) : -1;
+            int high = i + 2 < in.len ? ascii_hex_value(in.data[i + 1]) : -1;
+            int low = i + 2 < in.len ? ascii_hex_value(in.data[i + 2]) : -1;
 
             if (high < 0 || low < 0)
                 return TARGET_BAD;

@@ -1,5 +1,6 @@
 #include "image/image_link.h"
 
+#include "os/file.h"
 #include "runtime/images.h"
 #include "wire/frame.h"
 
@@ -116,15 +117,7 @@ bool image_link_write(int fd, struct bytes data)
 
 bool image_link_read_all(int fd, struct buf *ret)
 {
-    uint8_t chunk[4096];
-    while (ret->len <= FRAME_MAX_BYTES) {
-        errno = 0;
-        ssize_t got = read(fd, chunk, sizeof chunk);
-        if (got > 0)
-            buf_append(ret, chunk, (size_t)got);
-        else if (errno != EINTR)
-            return got == 0;
-    }
-    errno = EFBIG;
-    return false;
+    int r = file_read_all(fd, ret, FRAME_MAX_BYTES);
+    errno = r == FILE_TOO_LONG ? EFBIG : -r;
+    return r == 0;
 }

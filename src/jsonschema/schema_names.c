@@ -1,4 +1,5 @@
 /* URIs, names and references (RFC 3986, 5.2; RFC 6901). */
+#include "base/ascii.h"
 #include "jsonschema/schema_parts.h"
 
 #include <stdlib.h>
@@ -154,20 +155,15 @@ const json_t *schema_dynamic(const struct json_schema *s, const char *base, cons
 
 /* ---- references ---- */
 
-static int hex(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 87 : -1;
-}
-
 /* In place: %25 is '%'. */
 static void decode(char *text)
 {
     char *out = text;
 
     for (; *text; text++) {
-        bool coded = *text == '%' && hex(text[1]) >= 0 && hex(text[2]) >= 0;
+        bool coded = *text == '%' && ascii_hex_value(text[1]) >= 0 && ascii_hex_value(text[2]) >= 0;
 
-        *out++ = coded ? (char)(hex(text[1]) * 16 + hex(text[2])) : *text;
+        *out++ = coded ? (char)(ascii_hex_value(text[1]) * 16 + ascii_hex_value(text[2])) : *text;
         text += coded ? 2 : 0;
     }
     *out = 0;

@@ -1,5 +1,7 @@
 #include "mesh/requests.h"
 
+#include "base/ascii.h"
+
 #include <string.h>
 
 #define SERVER_ERRORS 500u
@@ -106,20 +108,12 @@ int request_read(struct request *ret, struct bytes line)
 
 #define TIME_DIGITS_MAX 16 /* microseconds until the year 2286 */
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 'a' - 'A';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 static bool read_hex(struct bytes text, uint8_t *ret, size_t size)
 {
     if (text.len != 2 * size)
         return false;
     for (size_t i = 0; i < size; i++) {
-        int high = hex_digit(text.data[2 * i]), low = hex_digit(text.data[2 * i + 1]);
+        int high = ascii_hex_value(text.data[2 * i]), low = ascii_hex_value(text.data[2 * i + 1]);
 
         if (high < 0 || low < 0)
             return false;

@@ -1,5 +1,6 @@
 #include "network/published_text.h"
 
+#include "base/ascii.h"
 #include "network/network_range.h"
 
 /* Removes and returns what follows the last separator; all of it if there is none. */
@@ -19,14 +20,9 @@ static struct bytes take_last(struct bytes *text, uint8_t separator, bool *ret_f
 /* 0: it is no port. */
 static uint16_t read_port(struct bytes text)
 {
-    uint32_t port = 0;
+    uint64_t port;
 
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9' || port > UINT16_MAX)
-            return 0;
-        port = port * 10 + (uint32_t)(text.data[i] - '0');
-    }
-    return port <= UINT16_MAX ? (uint16_t)port : 0;
+    return ascii_read_number(text, UINT16_MAX, &port) ? (uint16_t)port : 0;
 }
 
 static bool read_range(struct bytes text, uint16_t *ret_first, uint16_t *ret_more)

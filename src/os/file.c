@@ -11,21 +11,27 @@
 
 #define READ_BYTES 4096
 
+int file_read_all(int fd, struct buf *ret, size_t max)
+{
+    for (size_t before = ret->len; ret->len - before <= max;) {
+        buf_reserve(ret, READ_BYTES);
+        ssize_t n = read(fd, ret->data + ret->len, READ_BYTES);
+
+        if (n == 0 || (n < 0 && errno != EINTR))
+            return n == 0 ? 0 : -errno;
+        ret->len += n > 0 ? (size_t)n : 0;
+    }
+    return FILE_TOO_LONG;
+}
+
 int file_read(struct buf *ret, const char *path, size_t max)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     size_t before = ret->len;
-    ssize_t n;
 
     if (fd < 0)
         return errno == ENOENT ? FILE_ABSENT : -errno;
-    do {
-        buf_reserve(ret, READ_BYTES);
-        n = read(fd, ret->data + ret->len, READ_BYTES);
-        if (n > 0)
-            ret->len += (size_t)n;
-    } while ((n > 0 && ret->len - before <= max) || (n < 0 && errno == EINTR));
-    int result = n < 0 ? -errno : ret->len - before > max ? FILE_TOO_LONG : 0;
+    int result = file_read_all(fd, ret, max);
 
     if (result)
         ret->len = before;
@@ -33,15 +39,17 @@ int file_read(struct buf *ret, const char *path, size_t max)
     return result;
 }
 
-static int write_all(int fd, struct bytes content)
+int file_write_all(int fd, struct bytes content)
 {
     while (content.len) {
         ssize_t n = write(fd, content.data, content.len);
 
         if (n < 0 && errno == EINTR)
             continue;
+        if (n == 0)
+            errno = ENOSPC;
         if (n <= 0)
-            return n < 0 ? -errno : -ENOSPC;
+            return -errno;
         content = bytes_of(content.data + n, content.len - (size_t)n);
     }
     return 0;
@@ -77,7 +85,7 @@ int file_append(const char *path, struct bytes content, mode_t mode)
     if (fd < 0)
         return -errno;
     off_t before = lseek(fd, 0, SEEK_END);
-    int r = before < 0 ? -errno : write_all(fd, content);
+    int r = before < 0 ? -errno : file_write_all(fd, content);
 
     if (!r && fdatasync(fd))
         r = -errno;
@@ -94,7 +102,7 @@ static int write_beside(const char *temporary, struct bytes content, mode_t mode
 
     if (fd < 0)
         return -errno;
-    int r = fchmod(fd, mode) ? -errno : write_all(fd, content);
+    int r = fchmod(fd, mode) ? -errno : file_write_all(fd, content);
 
     if (!r && fsync(fd))
         r = -errno;

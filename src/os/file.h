@@ -13,6 +13,12 @@ enum { FILE_ABSENT = 1, FILE_TOO_LONG = 2, FILE_EXISTS = 3 };
 /* Appends the file's content. 0; FILE_ABSENT; FILE_TOO_LONG: over max bytes; -errno. */
 int file_read(struct buf *ret, const char *path, size_t max);
 
+/* Appends what a descriptor yields until its end. 0, FILE_TOO_LONG or -errno; what was read stays in any case. */
+int file_read_all(int fd, struct buf *ret, size_t max);
+
+/* Writes all of it to a blocking descriptor. 0, or -errno with errno set. */
+int file_write_all(int fd, struct bytes content);
+
 /* Creates or replaces the file, synced with its folder. 0 or -errno; on an error the old file is untouched. */
 int file_write(const char *path, struct bytes content, mode_t mode);
 

@@ -2,6 +2,7 @@
 
 #include "network/network_names.h"
 #include "network/network_range.h"
+#include "os/file.h"
 #include "runtime/rundir.h"
 
 #include <errno.h>
@@ -12,21 +13,13 @@
 
 #define FILE_BYTES 65536
 
-static void read_all(struct buf *out, int fd)
-{
-    char some[4096];
-
-    for (ssize_t got; out->len < FILE_BYTES && (got = read(fd, some, sizeof some)) > 0;)
-        buf_append(out, some, (size_t)got);
-}
-
 void resolv_conf_read(struct buf *out)
 {
     int fd = open(RESOLV_CONF_HOST, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
     if (fd < 0)
         return;
-    read_all(out, fd);
+    (void)file_read_all(fd, out, FILE_BYTES - 1);
     close(fd);
 }
 
@@ -108,7 +101,7 @@ int resolv_conf_follow(const char *data, bool create)
     if (fd < 0)
         return create ? errno : 0;
     resolv_conf_read(&host);
-    read_all(&copy, fd);
+    (void)file_read_all(fd, &copy, FILE_BYTES - 1);
     if ((create && fchmod(fd, 0644) != 0) ||
         (!bytes_equal(buf_bytes(&host), buf_bytes(&copy)) &&
          ((host.len && pwrite(fd, host.data, host.len, 0) < 0) ||

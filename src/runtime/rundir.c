@@ -1,4 +1,5 @@
 #include "runtime/rundir.h"
+#include "os/file.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -27,20 +28,6 @@ int rundir_sync(const char *dir)
     return rc < 0;
 }
 
-static int write_all(int fd, struct bytes content)
-{
-    while (content.len > 0) {
-        ssize_t wrote = write(fd, content.data, content.len);
-        if (wrote < 0 && errno == EINTR)
-            continue;
-        if (wrote <= 0)
-            return 1;
-        content.data += wrote;
-        content.len -= (size_t)wrote;
-    }
-    return 0;
-}
-
 bool rundir_make(const char *dir, mode_t mode)
 {
     return mkdir(dir, mode) == 0 || errno == EEXIST;
@@ -57,7 +44,7 @@ int rundir_write(const char *dir, const char *file, struct bytes content, bool s
     int fd = open(aside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return 1;
-    int rc = write_all(fd, content) != 0 || (sync && fsync(fd) < 0);
+    int rc = file_write_all(fd, content) != 0 || (sync && fsync(fd) < 0);
     close(fd);
     if (rc != 0 || rename(aside, path) < 0)
         return 1;

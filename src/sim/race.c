@@ -1,5 +1,6 @@
 #include "sim/race.h"
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "wire/frame.h"
 
@@ -156,9 +157,7 @@ static uint64_t read_key(const struct race *r, uint32_t host, uint64_t *ret_inde
         key_row_decode(&value, row.value, /* mem= */ NULL, &err))
         return 0;
     *ret_index = row.version.minor;
-    for (size_t i = 0; i < value.value.len; i++)
-        n = n * 10 + (uint64_t)(value.value.data[i] - '0');
-    return n;
+    return ascii_read_number(value.value, UINT64_MAX, &n) ? n : 0;
 }
 
 static void count_up(struct race *r, uint32_t host, kith_time now_us)

@@ -1,5 +1,6 @@
 #include "spec/alert_when.h"
 
+#include "base/ascii.h"
 #include "base/nearest.h"
 #include "base/time.h"
 #include "spec/units.h"
@@ -104,11 +105,7 @@ static bool is_blank(uint8_t c)
 
 static struct bytes trim(struct bytes b)
 {
-    while (b.len && is_blank(b.data[0]))
-        b = bytes_of(b.data + 1, b.len - 1);
-    while (b.len && is_blank(b.data[b.len - 1]))
-        b.len--;
-    return b;
+    return ascii_trim(b, " \t\n\r");
 }
 
 /* What stands in front of the last ` for `, and behind it. */

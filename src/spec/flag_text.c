@@ -1,7 +1,6 @@
 #include "spec/flag_text.h"
 
 #include "base/mem.h"
-#include "bus/rules/expr.h"
 #include "calendar/civil.h"
 #include "spec/units.h"
 #include "spec/yaml_json.h"
@@ -189,7 +188,7 @@ const char *flag_text_share(struct bytes text, uint32_t *ret_ppm)
     return NULL;
 }
 
-/* expr_time() takes February 30 for a day in March. */
+/* civil_read_time() takes February 30 for a day in March. */
 static bool is_date(const char *text)
 {
     struct civil date = {strtol(text, NULL, 10), (uint32_t)strtoul(text + 5, NULL, 10),
@@ -210,9 +209,8 @@ const char *flag_text_time(struct bytes text, int64_t *ret_ms)
         buf_str(&whole, ":00");
     if (text.len > cut)
         buf_append(&whole, text.data + cut, text.len - cut);
-    struct value time = expr_time(&(struct value){.kind = VALUE_TEXT, .text = buf_bytes(&whole)});
-    bool good = time.kind == VALUE_NUMBER && decimal_whole(ret_ms, time.number) && *ret_ms > 0 &&
-                is_date(buf_cstr(&whole));
+    bool good =
+        civil_read_time(buf_bytes(&whole), ret_ms) && *ret_ms > 0 && is_date(buf_cstr(&whole));
 
     buf_deinit(&whole);
     return good ? NULL

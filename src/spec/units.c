@@ -1,5 +1,7 @@
 #include "spec/units.h"
 
+#include "base/ascii.h"
+
 #include <stddef.h>
 #include <string.h>
 
@@ -11,24 +13,11 @@ struct unit {
     uint64_t size;
 };
 
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static int take_whole(struct bytes *text, uint64_t *ret)
 {
-    uint64_t value = 0;
-
-    if (!text->len || !is_digit(text->data[0]))
+    if (!text->len || !ascii_is_digit(text->data[0]))
         return UNITS_BAD;
-    for (; text->len && is_digit(text->data[0]); text->data++, text->len--) {
-        value = value * 10 + (uint64_t)(text->data[0] - '0');
-        if (value > WHOLE_MAX)
-            return UNITS_RANGE;
-    }
-    *ret = value;
-    return 0;
+    return ascii_take_number(text, WHOLE_MAX, ret) ? 0 : UNITS_RANGE;
 }
 
 /* The number at the start of the text, in thousandths; the text becomes what follows. */
@@ -44,9 +33,9 @@ static int take_millis(struct bytes *text, uint64_t *ret)
         uint64_t part = 100;
 
         *text = bytes_of(text->data + 1, text->len - 1);
-        if (!text->len || !is_digit(text->data[0]))
+        if (!text->len || !ascii_is_digit(text->data[0]))
             return UNITS_BAD;
-        for (; text->len && is_digit(text->data[0]); text->data++, text->len--, part /= 10) {
+        for (; text->len && ascii_is_digit(text->data[0]); text->data++, text->len--, part /= 10) {
             if (!part && text->data[0] != '0')
                 return UNITS_RANGE;
             value += part * (uint64_t)(text->data[0] - '0');
@@ -108,7 +97,7 @@ static int take_with_unit(struct bytes *text, const struct unit *units,
     if (result)
         return result;
     *text = skip_blanks(*text);
-    while (len < text->len && !is_digit(text->data[len]) && text->data[len] != ' ')
+    while (len < text->len && !ascii_is_digit(text->data[len]) && text->data[len] != ' ')
         len++;
     if (!len && millis)
         return UNITS_NO_UNIT;

@@ -1,5 +1,7 @@
 #include "store/lookup_clock.h"
 
+#include "base/ascii.h"
+
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,13 +22,6 @@ static void read_text(const char *path, char *ret, size_t size)
         close(fd);
 }
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 struct lookup_boot lookup_boot_now(void)
 {
     struct lookup_boot boot = {{0, 0}};
@@ -35,7 +30,7 @@ struct lookup_boot lookup_boot_now(void)
 
     read_text("/proc/sys/kernel/random/boot_id", text, sizeof(text));
     for (const char *c = text; *c && digits < 32; c++) {
-        int digit = hex_digit(*c);
+        int digit = ascii_lower_hex_value(*c);
 
         if (digit < 0)
             continue;

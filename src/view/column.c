@@ -1,5 +1,6 @@
 #include "view/column.h"
 
+#include "base/ascii.h"
 #include "base/traceparent.h"
 #include "jsonschema/json_exact.h"
 #include "view/rfc3339.h"
@@ -25,8 +26,7 @@ static json_t *from_hex(struct bytes b)
 {
     struct buf text = {0};
 
-    for (size_t i = 0; i < b.len; i++)
-        buf_printf(&text, "%02x", b.data[i]);
+    ascii_print_hex(&text, b);
     json_t *v = from_bytes(buf_bytes(&text));
     buf_deinit(&text);
     return v;

@@ -1,5 +1,6 @@
 #include "wire/print.h"
 
+#include "base/ascii.h"
 #include "base/json_writer.h"
 
 #include <inttypes.h>
@@ -9,8 +10,7 @@ void wire_print_hex(struct buf *out, struct bytes b)
     size_t shown = b.len > WIRE_PRINT_BYTES ? WIRE_PRINT_BYTES : b.len;
 
     buf_byte(out, '"');
-    for (size_t i = 0; i < shown; i++)
-        buf_printf(out, "%02x", b.data[i]);
+    ascii_print_hex(out, bytes_of(b.data, shown));
     if (shown < b.len)
         buf_printf(out, "... %zu bytes", b.len);
     buf_byte(out, '"');

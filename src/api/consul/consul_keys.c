@@ -2,6 +2,7 @@
 
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
+#include "base/ascii.h"
 
 int consul_check_keys(struct exchange *x)
 {
@@ -18,14 +19,6 @@ int consul_check_keys(struct exchange *x)
     return 0;
 }
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 int consul_read_uuid(struct bytes text, struct ulid *ret)
 {
     size_t at = 0;
@@ -35,7 +28,7 @@ int consul_read_uuid(struct bytes text, struct ulid *ret)
     for (unsigned i = 0; i < sizeof(ret->b); i++) {
         if ((i == 4 || i == 6 || i == 8 || i == 10) && text.data[at++] != '-')
             return 1;
-        int high = hex_digit(text.data[at]), low = hex_digit(text.data[at + 1]);
+        int high = ascii_hex_value(text.data[at]), low = ascii_hex_value(text.data[at + 1]);
 
         if (high < 0 || low < 0)
             return 1;

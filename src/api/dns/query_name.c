@@ -1,5 +1,7 @@
 #include "api/dns/query_name.h"
 
+#include "base/ascii.h"
+
 #include <ctype.h>
 #include <ldns/ldns.h>
 #include <string.h>
@@ -76,11 +78,6 @@ static bool is(struct query_name_text t, const char *what)
     return t.len == strlen(what) && memcmp(t.text, what, t.len) == 0;
 }
 
-static int hex_digit(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* 8 or 32 hexadecimal digits. */
 static enum query_name_kind read_hex(struct query_name *a, struct query_name_text t)
 {
@@ -89,7 +86,8 @@ static enum query_name_kind read_hex(struct query_name *a, struct query_name_tex
     if (t.len % HEX_PER_BYTE || (bytes != sizeof(struct in_addr) && bytes != sizeof(a->addr)))
         return QUERY_NAME_NOTHING;
     for (size_t i = 0; i < bytes; i++) {
-        int high = hex_digit(t.text[2 * i]), low = hex_digit(t.text[2 * i + 1]);
+        int high = ascii_lower_hex_value(t.text[2 * i]),
+            low = ascii_lower_hex_value(t.text[2 * i + 1]);
 
         if (high < 0 || low < 0)
             return QUERY_NAME_NOTHING;
@@ -189,17 +187,13 @@ size_t query_name_dotted(char *ret, size_t room, struct query_name_text name)
 
 static bool read_octet(struct query_name_text t, uint8_t *ret)
 {
-    unsigned value = 0;
+    uint64_t value;
 
-    if (t.len == 0 || t.len > 3 || (t.len > 1 && t.text[0] == '0'))
+    if ((t.len > 1 && t.text[0] == '0') ||
+        !ascii_read_number(bytes_of(t.text, t.len), UINT8_MAX, &value))
         return false;
-    for (size_t i = 0; i < t.len; i++) {
-        if (t.text[i] < '0' || t.text[i] > '9')
-            return false;
-        value = value * 10 + (unsigned)(t.text[i] - '0');
-    }
     *ret = (uint8_t)value;
-    return value <= UINT8_MAX;
+    return true;
 }
 
 /* The first octets of an address, which stand last; all 4 of them, or less. */
@@ -220,7 +214,7 @@ static bool read_reverse_6(struct query_name *a, const struct question *q, unsig
     a->bits = 4 * n;
     for (unsigned i = 0; i < n; i++) {
         struct query_name_text t = label(q, n - 1 - i);
-        int digit = t.len == 1 ? hex_digit(t.text[0]) : -1;
+        int digit = t.len == 1 ? ascii_lower_hex_value(t.text[0]) : -1;
 
         if (digit < 0)
             return false;

@@ -1,6 +1,7 @@
 /* Takes an expression apart. The way in which it does is that of Consul's filters (src/api/consul/filter.c). */
 #include "bus/rules/expr_words.h"
 
+#include "base/ascii.h"
 #include "base/bracket.h"
 
 #include <string.h>
@@ -19,11 +20,6 @@ int words_refuse(struct parser *p, const char *why)
 
 /* ---- words ---- */
 
-static bool is_digit(uint8_t c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static bool is_letter(uint8_t c)
 {
     return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
@@ -31,7 +27,7 @@ static bool is_letter(uint8_t c)
 
 static bool is_word(uint8_t c)
 {
-    return is_letter(c) || is_digit(c) || c == '_' || c == '@' || c >= 0x80;
+    return is_letter(c) || ascii_is_digit(c) || c == '_' || c == '@' || c >= 0x80;
 }
 
 static struct bytes part(const struct parser *p, size_t from, size_t end)
@@ -60,7 +56,7 @@ static size_t number_end(const struct parser *p, size_t at)
 {
     const uint8_t *s = p->text.data;
 
-    for (; at < p->text.len && (is_letter(s[at]) || is_digit(s[at]) || s[at] == '.'); at++) {
+    for (; at < p->text.len && (is_letter(s[at]) || ascii_is_digit(s[at]) || s[at] == '.'); at++) {
         if ((s[at] | 0x20) == 'e' && at + 1 < p->text.len && (s[at + 1] == '-' || s[at + 1] == '+'))
             at++;
     }
@@ -128,7 +124,7 @@ void words_next(struct parser *p)
         p->token.kind = TOKEN_END;
     } else if (char_in(p->text.data[from], "\"'`")) {
         read_quoted(p);
-    } else if (is_digit(p->text.data[from])) {
+    } else if (ascii_is_digit(p->text.data[from])) {
         p->at = number_end(p, from);
         p->token = (struct token){TOKEN_NUMBER, part(p, from, p->at), from};
     } else if (word_end(p, from) > from) {

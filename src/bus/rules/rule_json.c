@@ -1,5 +1,7 @@
 #include "bus/rules/rule_json.h"
 
+#include "base/ascii.h"
+
 #include <string.h>
 
 #define NONE SIZE_MAX /* no such text */
@@ -14,11 +16,6 @@ static size_t blanks(struct bytes t, size_t at)
     return at;
 }
 
-static bool is_hex(uint8_t c)
-{
-    return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'f');
-}
-
 static size_t escape_end(struct bytes t, size_t at) /* behind the backslash */
 {
     if (at >= t.len || !char_in(t.data[at], "\"\\/bfnrtu"))
@@ -26,7 +23,7 @@ static size_t escape_end(struct bytes t, size_t at) /* behind the backslash */
     if (t.data[at] != 'u')
         return at + 1;
     for (size_t i = 1; i <= 4; i++) {
-        if (at + i >= t.len || !is_hex(t.data[at + i]))
+        if (at + i >= t.len || ascii_hex_value(t.data[at + i]) < 0)
             return NONE;
     }
     return at + 5;

@@ -1,5 +1,7 @@
 #include "bus/wire/nats_frame.h"
 
+#include "base/ascii.h"
+
 #include <string.h>
 
 #define WORDS_MAX 5 /* HMSG SUBJECT SID REPLY HEADERS TOTAL, without the first */
@@ -13,11 +15,7 @@ static bool is_blank(uint8_t c)
 
 static struct bytes trim(struct bytes text)
 {
-    while (text.len && is_blank(*text.data))
-        text = bytes_of(text.data + 1, text.len - 1);
-    while (text.len && is_blank(text.data[text.len - 1]))
-        text.len--;
-    return text;
+    return ascii_trim(text, " \t");
 }
 
 /* Takes the text up to the next `end`, or all of it. */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/suggest.h"
+#include "os/file.h"
 #include "wire/frame.h"
 
 #include <errno.h>
@@ -137,19 +138,6 @@ static const struct exec_said *ask_on(struct conversation *c, int *ret_status)
     return NULL;
 }
 
-static bool write_all(int fd, struct bytes b)
-{
-    while (b.len) {
-        ssize_t wrote = write(fd, b.data, b.len);
-
-        if (wrote < 0 && errno != EINTR)
-            return false;
-        if (wrote > 0)
-            b = bytes_of(b.data + wrote, b.len - (size_t)wrote);
-    }
-    return true;
-}
-
 /* False: it is over, and *ret_status says how. */
 static bool go_on(struct conversation *c, int *ret_status)
 {
@@ -174,7 +162,8 @@ static bool go_on(struct conversation *c, int *ret_status)
     if (c->wait_ms > WAIT_TYPED_MS)
         c->wait_ms = WAIT_TYPED_MS;
     *ret_status = said->status < 0 ? 128 - (int)said->status : (int)said->status;
-    if (!write_all(c->out_fd, said->output) || !write_all(STDERR_FILENO, said->errors))
+    if (file_write_all(c->out_fd, said->output) != 0 ||
+        file_write_all(STDERR_FILENO, said->errors) != 0)
         interrupted = SIGPIPE;
     if (c->question.end)
         *ret_status = 128 + interrupted;

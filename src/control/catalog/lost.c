@@ -1,5 +1,6 @@
 #include "control/catalog/lost.h"
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "state/state.h"
 
@@ -165,7 +166,7 @@ static bool uri_port(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_por
     const char *text = (const char *)uri.data, *end = text + uri.len;
     const char *addr = uri.len > 6 ? memchr(text, ':', uri.len) : NULL;
     const char *colon = NULL;
-    unsigned port = 0;
+    uint64_t port = 0;
 
     if (!addr || end - addr < 4 || memcmp(addr, "://", 3) != 0 || memcmp(text, "ipc", 3) == 0)
         return false;
@@ -174,9 +175,11 @@ static bool uri_port(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_por
         if (*at == ':')
             colon = at;
     }
-    for (const char *at = colon ? colon + 1 : end; at < end && *at >= '0' && *at <= '9'; at++)
-        port = port * 10 + (unsigned)(*at - '0');
-    if (!colon || colon == addr || port == 0 || port > UINT16_MAX)
+    if (!colon || colon == addr)
+        return false;
+    struct bytes rest = bytes_of(colon + 1, (size_t)(end - colon - 1));
+
+    if (!ascii_take_number(&rest, UINT16_MAX, &port) || port == 0)
         return false;
     bool brackets = *addr == '[' && colon[-1] == ']';
 

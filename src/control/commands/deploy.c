@@ -1,5 +1,6 @@
 #include "control/commands/deploy.h"
 
+#include "base/ascii.h"
 #include "base/stack_names.h"
 #include "control/commands/desire.h"
 #include "control/commands/spec_claims.h"
@@ -423,12 +424,10 @@ static void remove_services(struct draft *r, struct stack_names names)
 /* The number of a slot as a data row has it; UINT32_MAX: it is none below `count`. */
 static uint32_t slot_below(struct bytes text, uint32_t count)
 {
-    uint64_t number = 0;
+    uint64_t number;
 
-    for (size_t k = 0; k < text.len && number < count; k++)
-        number =
-            text.data[k] >= '0' && text.data[k] <= '9' ? number * 10 + text.data[k] - '0' : count;
-    return text.len && number < count ? (uint32_t)number : UINT32_MAX;
+    return ascii_read_number(text, UINT32_MAX, &number) && number < count ? (uint32_t)number
+                                                                          : UINT32_MAX;
 }
 
 /* After `kith down` the data of a service's slots are still on their hosts. Each slot begins with a placement that

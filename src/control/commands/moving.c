@@ -1,5 +1,6 @@
 #include "control/commands/moving.h"
 
+#include "base/ascii.h"
 #include "control/alerts/alert_rows.h"
 #include "control/commands/stay.h"
 #include "control/control_internal.h"
@@ -73,11 +74,8 @@ static bool find_slot(struct draft *r, const struct change *request, struct move
         draft_reject(r, request->service);
         return false;
     }
-    for (size_t k = 0; k < request->slot.len && number < wanted; k++) {
-        uint8_t digit = request->slot.data[k];
-
-        number = digit >= '0' && digit <= '9' ? number * 10 + digit - '0' : wanted;
-    }
+    if (request->slot.len && !ascii_read_number(request->slot, UINT32_MAX, &number))
+        number = wanted;
     m->slot = slot_ordinal((uint32_t)number);
     m->is = number < wanted ? catalog_placement(m->service, &m->slot) : NULL;
     if (number >= wanted)

@@ -1,5 +1,6 @@
 #include "control/endpoints/checktarget.h"
 
+#include "base/ascii.h"
 #include "base/ipaddr.h"
 
 #include <string.h>
@@ -7,12 +8,6 @@
 #define WHY_URL  "HTTP must be a URL such as http://127.0.0.1:8080/health, without a user name"
 #define WHY_TCP  "TCP is HOST:PORT, such as 127.0.0.1:6379"
 #define WHY_GRPC "GRPC is HOST:PORT or HOST:PORT/SERVICE"
-
-/* Of ASCII alone, whatever the locale is. */
-static bool is_digit(uint8_t b)
-{
-    return b >= '0' && b <= '9';
-}
 
 static uint8_t lower(uint8_t b)
 {
@@ -48,8 +43,8 @@ static bool is_host(struct bytes host, bool brackets)
 {
     for (size_t i = 0; i < host.len; i++) {
         uint8_t b = host.data[i];
-        bool good = is_digit(b) || (brackets ? is_letter(b, 'f') || is_one_of(b, ":.")
-                                             : is_letter(b, 'z') || is_one_of(b, "-._"));
+        bool good = ascii_is_digit(b) || (brackets ? is_letter(b, 'f') || is_one_of(b, ":.")
+                                                   : is_letter(b, 'z') || is_one_of(b, "-._"));
 
         if (!good)
             return false;
@@ -68,7 +63,7 @@ static bool read_port(struct bytes text, uint16_t *ret)
     if (text.data[0] != ':' || text.len < 2 || text.len > 6)
         return false;
     for (size_t i = 1; i < text.len; i++) {
-        if (!is_digit(text.data[i]))
+        if (!ascii_is_digit(text.data[i]))
             return false;
         port = 10 * port + (uint32_t)(text.data[i] - '0');
     }

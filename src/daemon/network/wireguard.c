@@ -1,5 +1,6 @@
 #include "daemon/network/wireguard.h"
 
+#include "base/ascii.h"
 #include "network/network_range.h"
 #include "pki/keys.h"
 #include "runtime/netlink.h"
@@ -102,8 +103,7 @@ static int change_kernel(const struct wireguard_change *c, const struct addrinfo
 static void write_key(struct buf *out, const char *name, const struct key32 *key)
 {
     buf_printf(out, "%s=", name);
-    for (size_t i = 0; i < sizeof key->b; i++)
-        buf_printf(out, "%02x", key->b[i]);
+    ascii_print_hex(out, bytes_of(key->b, sizeof key->b));
     buf_byte(out, '\n');
 }
 

@@ -1,5 +1,6 @@
 #include "gossip/membership/rejoin.h"
 
+#include "base/ascii.h"
 #include "state/journal.h"
 #include "state/merge.h"
 #include "wire/print.h"
@@ -41,8 +42,7 @@ static void print_row(struct buf *out, const struct row *row)
     struct wire_error err;
 
     buf_printf(out, "%s ", table_id_name(row->table));
-    for (size_t i = 0; i < row->key.len; i++)
-        buf_printf(out, "%02x", row->key.data[i]);
+    ascii_print_hex(out, row->key);
     buf_byte(out, ' ');
     void *value = type ? arena_alloc(&mem, type->size) : NULL;
     if (value && wire_decode(value, type, row->value, &mem, &err) == 0)

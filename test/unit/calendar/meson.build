@@ -1,2 +1,2 @@
-unit_modules = ['cron', 'tz']
+unit_modules = ['civil', 'cron', 'tz']
 unit_sources = files('zones.c')
