@@ -33,7 +33,7 @@ static void put_cell(struct buf *out, struct bytes cell)
     if (time.kind == VALUE_NUMBER)
         v = time;
     else if (decimal_read(&v.number, cell))
-        v.kind = VALUE_NUMBER;
+        v = value_number(v.number);
     value_write(out, &v);
 }
 
