@@ -109,7 +109,7 @@ folders = [
     'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', 'network', # layer 3
     'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
     'os', 'store', 'spec', 'view', 'query', 'bus/replicator',                 # layer 5
-    'peer', 'runtime', 'compose', 'oidc',                                     # layer 6
+    'peer', 'runtime', 'compose', 'bus/rule_file', 'oidc',                    # layer 6
     'daemon', 'sim', 'client', 'profiler',                                    # layer 7
     'http', 'api/dns', 'remote',                                              # layer 8
     'api/consul', 'api/v1', 'api/ui',                                         # layer 9

@@ -14,12 +14,15 @@ LAYERS = {
     "network": 3,
     "gossip": 4, "control": 4, "mesh": 4, "bus/rpc": 4, "earn": 4,
     "os": 5, "store": 5, "spec": 5, "view": 5, "query": 5, "bus/replicator": 5,
-    "peer": 6, "runtime": 6, "compose": 6, "oidc": 6,
+    "peer": 6, "runtime": 6, "compose": 6, "bus/rule_file": 6, "oidc": 6,
     "daemon": 7, "sim": 7, "client": 7, "profiler": 7,
     "http": 8, "api/dns": 8, "runner": 8, "image": 8, "backup": 8, "remote": 8,
-    "api/consul": 9, "api/v1": 9, "api/ui": 9, "earn/daemon": 9,
+    "api/consul": 9, "api/v1": 9, "api/ui": 9, "bus": 9, "earn/daemon": 9,
     "cmd": 10,
 }
+
+# Directories of optional features. Only programs and other add-ons include them.
+ADD_ONS = ("bus/", "earn/", "profiler/")
 
 # The only includes within one layer.
 SAME_LAYER = {"auth": {"pki"}, "audit": {"pki"}, "store": {"os"}}
@@ -27,8 +30,7 @@ SAME_LAYER = {"auth": {"pki"}, "audit": {"pki"}, "store": {"os"}}
 # Directories that count as a part of another one, because each includes the other.
 PART_OF = {
     "api/model": "http",
-    "bus/nats": "cmd", "bus/queues": "cmd", "bus/replicator/daemon": "cmd", "bus/server": "cmd",
-    "bus/rpc/daemon": "cmd", "bus/rules/daemon": "cmd", "bus/topics": "cmd",
+    "bus/replicator/daemon": "bus", "bus/rpc/daemon": "bus", "bus/rules/daemon": "bus",
 }
 
 # Directories within a directory, lowest first: an include goes only to an earlier one. Files next to them are above all.

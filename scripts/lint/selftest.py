@@ -82,6 +82,28 @@ def pages_whose_types_do_not_fit(root):
 
 
 @case
+def include_of_an_add_on(root):
+    plant(root, "src/bus/rules/rule.h", "")
+    plant(root, "src/cmd/kith/a.c", '#include "bus/rules/rule.h"\n')
+    plant(root, "src/earn/a.c", '#include "bus/rules/rule.h"\n')
+    assert includes.check(root) == []
+    plant(root, "src/daemon/a.c", '#include "bus/rules/rule.h"\n')
+    only(includes.check(root), "src/daemon/a.c:1", "add-on")
+
+
+@case
+def include_of_the_command_line(root):
+    listed = min(includes.USES_CMD)
+    plant(root, "src/cmd/kith/ask.h", "")
+    plant(root, listed, '#include "cmd/kith/ask.h"\n')
+    plant(root, "src/bus/queues/a.c", '#include "cmd/kith/ask.h"\n')
+    only(includes.check(root), "src/bus/queues/a.c:1", "layer 10")
+    plant(root, "src/bus/queues/a.c", "")
+    plant(root, listed, "")
+    only(includes.check(root), listed, "USES_CMD")
+
+
+@case
 def include_that_climbs(root):
     plant(root, "src/gossip/gossip.h", "")
     plant(root, "src/wire/a.c", '#include "gossip/gossip.h"\n')

@@ -332,7 +332,7 @@ programs += {'kith-bus': {
         '../bus/server/bus_watch.c',
         '../bus/topics/bus_topics.c',
     ),
-    'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, kith_bus_replicator_dep, kith_bus_wire_dep, gnutls, jansson, sodium],
+    'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, kith_bus_replicator_dep, kith_bus_rule_file_dep, kith_bus_wire_dep, gnutls, jansson, sodium],
     'install': get_option('libexecdir') / 'kith',
 }}
 

@@ -31,8 +31,6 @@ kith_spec = static_library(
         'place_keys.c',
         'residency_file.c',
         'role_file.c',
-        'rule_file.c',
-        'rule_subject.c',
         'scale_keys.c',
         'scenario.c',
         'schema.c',

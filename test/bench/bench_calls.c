@@ -8,29 +8,12 @@
  * $KITH_MESSAGES is a folder as `kith messages` writes it.
  */
 #include "bus/nats/nats.h"
-#include "cmd/kith/ask.h"
-#include "cmd/kith/connect.h"
+#include "os/clock.h"
 #include "os/file.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-/* The clock of what nats.c is else linked with. */
-kith_time ask_now(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (kith_time)now.tv_sec * KITH_SEC + now.tv_nsec / 1000;
-}
-
-bool connect_through_ssh(int *ret_fd, const char *host, const char *port)
-{
-    (void)ret_fd, (void)host, (void)port;
-    return false;
-}
 
 static struct bytes part(struct buf *text, const char *name)
 {
@@ -51,7 +34,7 @@ static int answer(struct nats *n, const char *subject)
 
     nats_subscribe(n, subject, "q");
     for (;;) {
-        int r = nats_next(n, &f, ask_now() + KITH_SEC);
+        int r = nats_next(n, &f, clock_now_us() + KITH_SEC);
 
         if (r == NATS_LOST)
             return 1;
@@ -79,7 +62,7 @@ static int ask_each(struct nats *n, const char *subject)
         struct nats_message m = {.subject = bytes_str(subject),
                                  .payload = bytes_of(line, (size_t)len - 1)};
 
-        if (nats_request(n, m, &f, ask_now() + 10 * KITH_SEC) || nats_frame_status(&f))
+        if (nats_request(n, m, &f, clock_now_us() + 10 * KITH_SEC) || nats_frame_status(&f))
             return 1;
         printf(BYTES_FMT "\n", BYTES_ARG(f.payload));
         fflush(stdout);
@@ -97,7 +80,7 @@ int main(int argc, char **argv)
                             .key = part(&key, "messages.nk"),
                             .authority = part(&authority, "messages-ca.pem"),
                             .name = bytes_str("$operator")};
-    struct nats *n = argc == 3 ? nats_open(&c, ask_now() + 10 * KITH_SEC, &why) : NULL;
+    struct nats *n = argc == 3 ? nats_open(&c, clock_now_us() + 10 * KITH_SEC, &why) : NULL;
 
     if (!n) {
         fprintf(stderr, "bench-calls: %s\n", buf_cstr(&why));

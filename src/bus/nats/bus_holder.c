@@ -70,7 +70,7 @@ static bool is_behind(struct bus_link *b, struct bytes edition)
     struct bytes subject = bytes_str(arena_printf(&b->k->mem, "%.*s" BYTES_FMT,
                                                   (int)(strrchr(chunks, '.') + 1 - chunks), chunks,
                                                   BYTES_ARG(edition)));
-    kith_time until_us = ask_now() + ECHO_US;
+    kith_time until_us = clock_now_us() + ECHO_US;
     struct nats_frame f;
     int r;
 
@@ -105,10 +105,10 @@ static int need(struct bus_link *b, enum access_right right, struct access_objec
             snprintf(h->edition, sizeof(h->edition), BYTES_FMT, BYTES_ARG(says->edition));
             break;
         }
-        if (ask_now() >= b->until_us)
+        if (clock_now_us() >= b->until_us)
             return kith_failed("the message bus did not load this token's permissions in time: "
                                "see `kith why kith-nats`");
-        ask_pause();
+        bus_pause();
     }
     h->need = *request.needs;
     if (on.name.len)

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_HOLDER_H
-#define KITH_CMD_BUS_HOLDER_H
+#ifndef KITH_BUS_HOLDER_H
+#define KITH_BUS_HOLDER_H
 /*
  * Authorizes message bus commands for clients with a token. Before a command acts, it notifies the peer, which either
  * refuses it with the deciding rule, or makes the servers allow it (control/access/bus_holders.h). Without a token

@@ -3,10 +3,13 @@
 #include "base/base64.h"
 #include "bus/server/bus_growing.h"
 #include "cmd/kith/ask.h"
+#include "store/identity.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
+#define PAUSE_NS   300000000L
 #define ATTEMPT_US (2 * KITH_SEC)
 #define LONG_US    (10 * KITH_SEC) /* after which who waits for ever looks for another server */
 #define PAGE       256             /* streams of one answer */
@@ -17,6 +20,16 @@
 #define ID_IN_PROCESS 10158 /* likewise: this id is on its way to the other servers */
 #define TOO_MANY      429   /* as of HTTP */
 #define NO_LEADER     "the message bus is temporarily unavailable: see `kith logs kith-nats`"
+
+void bus_pause(void)
+{
+    nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
+}
+
+struct ulid bus_fresh_id(void)
+{
+    return identity_fresh_id(clock_wall_us() / KITH_MS);
+}
 
 /* ---- requests ---- */
 
@@ -78,9 +91,9 @@ static json_t *once(struct bus_link *b, struct nats_message m, struct bus_refusa
         refuse(ret, 0, "permission denied");
         return NULL;
     }
-    int r = nats_request(b->nats, m, &f, kith_time_min(b->until_us, ask_now() + ATTEMPT_US));
+    int r = nats_request(b->nats, m, &f, kith_time_min(b->until_us, clock_now_us() + ATTEMPT_US));
     bool roams =
-        b->roams && nats_server(b->nats)->clustered && ask_now() + ATTEMPT_US < b->until_us;
+        b->roams && nats_server(b->nats)->clustered && clock_now_us() + ATTEMPT_US < b->until_us;
 
     if (r == NATS_LATE && !b->end_us && !roams) {
         refuse(ret, BUS_UNAVAILABLE, "it does not answer in time");
@@ -102,16 +115,16 @@ int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *re
     if (bus_need_subject(b, m.subject))
         return KITH_FAILED;
     for (;;) {
-        kith_time until_us = b->end_us ? ask_now() + LONG_US : b->until_us;
+        kith_time until_us = b->end_us ? clock_now_us() + LONG_US : b->until_us;
         int r = request(b->nats, m, ret, kith_time_min(until_us, b->until_us));
 
         if (r == 0 && nats_frame_status(ret) != BUS_UNAVAILABLE)
             return KITH_DONE;
         if (r && bus_open_again(b))
             return KITH_FAILED;
-        if (ask_now() >= b->until_us)
+        if (clock_now_us() >= b->until_us)
             return bus_failed(b, NATS_LATE);
-        ask_pause();
+        bus_pause();
     }
 }
 
@@ -123,11 +136,11 @@ static json_t *again_and_again(struct bus_link *b, struct nats_message m, struct
 
         if (answer || ret->code != BUS_UNAVAILABLE || (ends && ends(b, m)))
             return answer;
-        if (ask_now() >= b->until_us) { /* a stream without a leader takes nothing either */
+        if (clock_now_us() >= b->until_us) { /* a stream without a leader takes nothing either */
             refuse(ret, BUS_UNAVAILABLE, NO_LEADER);
             return NULL;
         }
-        ask_pause();
+        bus_pause();
     }
 }
 
@@ -305,7 +318,7 @@ int bus_store(struct bus_link *b, const struct bus_letter *letters, size_t n)
                                               .payload = letters[i].payload};
     }
     int r = nats_request_all(b->nats, t.messages, n, take_kept, &t,
-                             kith_time_min(b->until_us, ask_now() + ATTEMPT_US));
+                             kith_time_min(b->until_us, clock_now_us() + ATTEMPT_US));
     int status = r == NATS_LOST ? bus_open_again(b) : KITH_DONE;
 
     for (size_t i = 0; i < n; i++) {

@@ -6,15 +6,19 @@
  * A queue is a stream whose messages are removed once they are acknowledged, with one consumer, BUS_WORKERS, that all
  * workers share. Functions return the exit status, and have reported any error.
  */
+#include "base/arena.h"
 #include "base/traceparent.h"
 #include "bus/nats/bus_holder.h"
 #include "bus/nats/nats.h"
 #include "bus/wire/bus_names.h"
-#include "cmd/kith/kith.h"
 #include "control/bus/bus_service.h" /* BUS_ADVISORIES */
+#include "os/clock.h"
+#include "view/diagnostics.h"
 #include "wire/gen/audit.h"
 
 #include <jansson.h>
+
+struct kith; /* the command that is running, and its connection to the daemon */
 
 struct bus_link {
     struct kith *k;
@@ -42,6 +46,9 @@ int bus_open_again(struct bus_link *b);
 int bus_work_roaming(struct kith *k, int (*work)(struct kith *k, unsigned turn));
 void bus_close(struct bus_link *b);
 void bus_renew(struct bus_link *b); /* requests have their whole time again */
+
+void bus_pause(void); /* about a third of a second, before a retry */
+struct ulid bus_fresh_id(void);
 
 /* Makes a request until it is answered, also by another server: `request` is nats_request() or nats_pull(). */
 int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *ret,
@@ -72,10 +79,6 @@ json_t *bus_accept(struct bytes text, struct bus_refusal *ret);
 
 /* What JetStream says of each stream, as an array. NULL: what went wrong has been said. */
 json_t *bus_list_streams(struct bus_link *b);
-
-/* Rows of a table, or all there is to say for programs; takes `rows` over. `columns`: names, NULL at the end. */
-int bus_show_list(struct kith *k, json_t *rows, const char *const *columns);
-int bus_show_one(struct kith *k, json_t *object);
 
 /* A message that a stream has. */
 struct bus_stored {
@@ -128,9 +131,8 @@ int bus_drop_root(const char *service);
 /* How many dead ones a queue has. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
 uint64_t bus_dead_count_of(struct bus_link *b, const char *subjects); /* in BUS_DEAD */
-bool bus_is_queue(const json_t *info);                /* by what JetStream says of a stream */
-bool bus_is_own(const char *stream);                  /* one that Kith itself needs */
-int bus_check_name(struct kith *k, const char *name); /* of a stream or queue; KITH_USAGE: said */
+bool bus_is_queue(const json_t *info); /* by what JetStream says of a stream */
+bool bus_is_own(const char *stream);   /* one that Kith itself needs */
 
 /* Appends the header that passes a trace on, if there is one; and the trace that a message is a part of. */
 void bus_trace_write(struct buf *headers, struct traceparent trace);

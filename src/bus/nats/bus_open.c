@@ -1,6 +1,7 @@
 /* The way to the message bus: who one is there, and at which of its servers. */
 #include "bus/nats/bus_link.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/connect.h"
 #include "os/file.h"
 #include "pki/keys.h"
 
@@ -108,6 +109,7 @@ static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why
                                         .servers_n = who->servers_n,
                                         .key = who->key,
                                         .authority = who->authority,
+                                        .tunnel = connect_through_ssh,
                                         .name = who->holder ? who->user
                                                             : bytes_str(name ? name : "$operator")},
                   b->until_us, why);
@@ -194,12 +196,12 @@ int bus_open_again(struct bus_link *b)
     for (;;) {
         if (try_servers(b))
             return KITH_FAILED;
-        if (b->nats || ask_now() >= b->until_us)
+        if (b->nats || clock_now_us() >= b->until_us)
             break;
         if (!told && b->end_us)
             kith_tell("kith: no server of the message bus can be reached: waiting for one");
         told = true;
-        ask_pause();
+        bus_pause();
     }
     if (b->nats && told && b->end_us)
         kith_tell("kith: the message bus is back");
@@ -209,12 +211,12 @@ int bus_open_again(struct bus_link *b)
 void bus_renew(struct bus_link *b)
 {
     /* The last request of who waits gets its answer, too: else a server would seem silent. */
-    kith_time soonest_us = ask_now() + LAST_US;
+    kith_time soonest_us = clock_now_us() + LAST_US;
 
     if (b->end_us)
         b->until_us = b->end_us > soonest_us ? b->end_us : soonest_us;
     else
-        b->until_us = ask_now() + ask_timeout_ms(b->k, REQUEST_MS) * KITH_MS;
+        b->until_us = clock_now_us() + ask_timeout_ms(b->k, REQUEST_MS) * KITH_MS;
 }
 
 int bus_replicas(const struct bus_link *b)

@@ -5,8 +5,7 @@
 #include "base/mem.h"
 #include "bus/nats/nats_inbox.h"
 #include "bus/nats/nats_socket.h"
-#include "cmd/kith/ask.h"
-#include "cmd/kith/connect.h"
+#include "os/clock.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -60,7 +59,7 @@ static int lost(struct nats *n, const char *what, const char *why)
 static int await(const struct nats *n, short events, kith_time until_us)
 {
     struct pollfd p = {.fd = n->fd, .events = events};
-    kith_time left_us = until_us == KITH_NEVER ? KITH_SEC : until_us - ask_now();
+    kith_time left_us = until_us == KITH_NEVER ? KITH_SEC : until_us - clock_now_us();
 
     if (left_us <= 0)
         return NATS_LATE;
@@ -118,7 +117,7 @@ static int read_more(struct nats *n, kith_time until_us)
 
         if (r == 0) {
             n->in.len += (size_t)got;
-            n->heard_us = ask_now();
+            n->heard_us = clock_now_us();
         }
         if (r >= 0)
             return r;
@@ -208,12 +207,12 @@ int nats_ping(struct nats *n, kith_time until_us)
 int nats_watch(struct nats *n)
 {
     if (n->pinged_us > n->heard_us)
-        return ask_now() - n->pinged_us > PONG_US ? lost(n, "its server does not respond", "")
-                                                  : NATS_LATE;
-    if (ask_now() - n->heard_us < QUIET_US)
+        return clock_now_us() - n->pinged_us > PONG_US ? lost(n, "its server does not respond", "")
+                                                       : NATS_LATE;
+    if (clock_now_us() - n->heard_us < QUIET_US)
         return NATS_LATE;
     buf_str(&n->out, "PING\r\n");
-    n->pinged_us = ask_now();
+    n->pinged_us = clock_now_us();
     return write_all(n, /* until_us= */ 0) == NATS_LOST ? NATS_LOST : NATS_LATE;
 }
 
@@ -225,7 +224,7 @@ struct pollfd nats_poll(const struct nats *n)
 int nats_wait(struct nats *const *all, size_t count, kith_time until_us)
 {
     struct pollfd p[WAIT_MAX];
-    kith_time left_us = until_us - ask_now();
+    kith_time left_us = until_us - clock_now_us();
 
     assert(count <= WAIT_MAX);
     for (size_t i = 0; i < count; i++)
@@ -348,11 +347,13 @@ int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
 
 /* ---- opening ---- */
 
-static int connect_to(struct nats *n, const char *host, const char *port, kith_time until_us)
+static int connect_to(struct nats *n, const struct nats_config *c, const char *host,
+                      const char *port, kith_time until_us)
 {
-    if (connect_through_ssh(&n->fd, host, port))
+    if (c->tunnel && c->tunnel(&n->fd, host, port))
         return n->fd < 0 ? lost(n, "cannot start ssh", "") : 0;
-    const char *why = nats_socket_connect(&n->fd, host, port, (until_us - ask_now()) / KITH_MS);
+    const char *why =
+        nats_socket_connect(&n->fd, host, port, (until_us - clock_now_us()) / KITH_MS);
 
     if (why)
         return lost(n, why, "");
@@ -464,7 +465,7 @@ static struct nats *open_one(const struct nats_config *c, struct bytes server, k
     *n = (struct nats){.fd = -1};
     nats_inbox_init(&n->inbox, c->name);
     int r = nats_socket_address(server, host, sizeof(host), &port)
-                ? connect_to(n, host, port, until_us)
+                ? connect_to(n, c, host, port, until_us)
                 : lost(n, "it is not ADDR:PORT", "");
 
     if (r == 0)
@@ -481,7 +482,7 @@ struct nats *nats_open(const struct nats_config *c, kith_time until_us, struct b
     struct nats *n = NULL;
 
     for (size_t i = 0; i < c->servers_n && !n; i++)
-        n = open_one(c, c->servers[i], kith_time_min(until_us, ask_now() + SERVER_US), why);
+        n = open_one(c, c->servers[i], kith_time_min(until_us, clock_now_us() + SERVER_US), why);
     return n;
 }
 

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_NATS_H
-#define KITH_CMD_NATS_H
+#ifndef KITH_BUS_NATS_H
+#define KITH_BUS_NATS_H
 /*
  * A minimal client of the message bus for kith-bus: one TLS connection with an nkey, one thread, and a deadline for
  * each call. Data from the server stays valid until the next call.
@@ -22,7 +22,9 @@ struct nats_config {             /* borrowed by nats_open() */
     size_t servers_n;
     struct bytes key;       /* an nkey's seed */
     struct bytes authority; /* PEM */
-    struct bytes name;      /* answers come to _INBOX.NAME.> */
+    /* Optional. Connects through a tunnel, or returns false for a direct connection. *ret_fd is -1 on failure. */
+    bool (*tunnel)(int *ret_fd, const char *host, const char *port);
+    struct bytes name; /* answers come to _INBOX.NAME.> */
 };
 
 /* NULL: *why says what is wrong. */

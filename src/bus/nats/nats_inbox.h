@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_NATS_INBOX_H
-#define KITH_CMD_NATS_INBOX_H
+#ifndef KITH_BUS_NATS_INBOX_H
+#define KITH_BUS_NATS_INBOX_H
 /*
  * The reply subjects of one connection: _INBOX.USER.RANDOM.TOKEN.
  *

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_NATS_SOCKET_H
-#define KITH_CMD_NATS_SOCKET_H
+#ifndef KITH_BUS_NATS_SOCKET_H
+#define KITH_BUS_NATS_SOCKET_H
 /* The TCP connection to a server of the message bus. */
 #include "base/bytes.h"
 

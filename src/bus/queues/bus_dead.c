@@ -1,6 +1,7 @@
 /* Dead letters: what they need, and how people bring them back. bus_move.c moves them. */
 #include "bus/queues/bus_sweep.h"
 #include "bus/rules/daemon/bus_rule.h"
+#include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "control/catalog/bus.h"
 
@@ -73,13 +74,13 @@ static int create_all(struct bus_link *b)
 int bus_work_roaming(struct kith *k, int (*work)(struct kith *k, unsigned turn))
 {
     for (unsigned turn = 0, at_once = 0;; turn++) {
-        kith_time began_us = ask_now();
+        kith_time began_us = clock_now_us();
         int status = work(k, turn);
 
-        at_once = ask_now() - began_us < AT_ONCE_US ? at_once + 1 : 0;
+        at_once = clock_now_us() - began_us < AT_ONCE_US ? at_once + 1 : 0;
         if (status == KITH_DONE || at_once == AT_ONCE_MAX)
             return status;
-        ask_pause();
+        bus_pause();
     }
 }
 
@@ -110,7 +111,7 @@ int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, u
         (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3, .per_ms = 600000};
     if (!spec->stop.grace_ms)
         spec->stop.grace_ms = 10000;
-    struct apply request = {.id = ask_fresh_id(), .specs = spec, .specs_n = 1};
+    struct apply request = {.id = bus_fresh_id(), .specs = spec, .specs_n = 1};
 
     return ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status) ? KITH_DONE : status;
 }
@@ -154,7 +155,7 @@ static int move_and_sweep(struct bus_link *links, unsigned turn)
 
     for (size_t i = 0; i < BUS_LINKS; i++)
         all[i] = links[i].nats;
-    while (bus_move(all, ask_now() + SWEEP_EVERY)) {
+    while (bus_move(all, clock_now_us() + SWEEP_EVERY)) {
         if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].k, turn) == KITH_DONE)
             sweep_queues(&sweep);
     }

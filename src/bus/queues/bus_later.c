@@ -7,7 +7,6 @@
  */
 #include "bus/queues/bus_later.h"
 
-#include "cmd/kith/ask.h"
 #include "spec/units.h"
 
 #include <stdio.h>
@@ -96,7 +95,7 @@ static void take_message(struct later *t, const struct nats_frame *f, const stru
         pass_on(t, f, "Later-After is not a duration such as 10m");
         return;
     }
-    int64_t left_ms = delay_us ? d->at_ms + delay_us / KITH_MS - ask_wall_ms() : 0;
+    int64_t left_ms = delay_us ? d->at_ms + delay_us / KITH_MS - clock_wall_us() / KITH_MS : 0;
 
     if (left_ms > 0)
         refuse(t, f->reply, left_ms * 1000 * 1000);

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_LATER_H
-#define KITH_CMD_BUS_LATER_H
+#ifndef KITH_BUS_LATER_H
+#define KITH_BUS_LATER_H
 /*
  * Delayed messages: a part of the service kith-bus, with its own connection. The caller sets `link`; all other fields
  * may be zero.

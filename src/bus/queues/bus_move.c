@@ -11,7 +11,6 @@
  * What is refused, or gets no answer, is let go of: its advisory comes again after half a minute.
  */
 #include "bus/queues/bus_later.h"
-#include "cmd/kith/ask.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -99,7 +98,7 @@ static void finish(struct mover *t, struct letter *l)
 static struct kind *find_kind(struct mover *t, const char *stream)
 {
     for (size_t i = 0; i < KINDS; i++) {
-        if (strcmp(t->kinds[i].stream, stream) == 0 && t->kinds[i].until_us > ask_now())
+        if (strcmp(t->kinds[i].stream, stream) == 0 && t->kinds[i].until_us > clock_now_us())
             return &t->kinds[i];
     }
     return NULL;
@@ -228,7 +227,7 @@ static void take_kind(struct mover *t, struct letter *l, json_t *info)
     kind->queue = bus_is_queue(info);
     kind->direct = json_is_true(json_object_get(json_object_get(info, "config"), "allow_direct")) &&
                    nats_copies_agree(nats_server(t->links[ASKS]));
-    kind->until_us = ask_now() + KIND_US;
+    kind->until_us = clock_now_us() + KIND_US;
     memcpy(kind->stream, l->stream, sizeof(kind->stream));
     remove_original(t, l);
 }
@@ -303,14 +302,14 @@ void bus_pull_ask(struct bus_pull *p, struct nats *n, const char *stream, size_t
     snprintf(want, sizeof(want), "{\"batch\":%zu,\"expires\":%d000000000}", batch, BUS_PULL_S);
     *p = (struct bus_pull){.token = token,
                            .left = batch,
-                           .late_us = ask_now() + (BUS_PULL_S + PULL_LATE_S) * KITH_SEC};
+                           .late_us = clock_now_us() + (BUS_PULL_S + PULL_LATE_S) * KITH_SEC};
     nats_post(n, (struct nats_message){.subject = bytes_str(subject), .payload = bytes_str(want)},
               token);
 }
 
 bool bus_pull_is_out(const struct bus_pull *p)
 {
-    return p->token && ask_now() < p->late_us;
+    return p->token && clock_now_us() < p->late_us;
 }
 
 bool bus_pull_ends(struct bus_pull *p, uint64_t token)
@@ -384,7 +383,7 @@ static int turn(struct mover *t, kith_time until_us)
     for (size_t i = 0; i < BUS_LINKS; i++) {
         while ((r = nats_next(t->links[i], &f, /* until_us= */ 0)) == 0) {
             if (is_progress(t, i, &f))
-                t->heard_us[i == DELAYS ? DELAYS : ASKS] = ask_now();
+                t->heard_us[i == DELAYS ? DELAYS : ASKS] = clock_now_us();
             take(t, i, &f);
             ask_more(t);
             any = true;
@@ -400,7 +399,7 @@ static int turn(struct mover *t, kith_time until_us)
 /* Either part has waited in vain. Each has a clock of its own: one may go on while the other's leader is gone. */
 static bool is_stuck(const struct mover *t)
 {
-    kith_time since_us = ask_now() - ANSWER_S * KITH_SEC;
+    kith_time since_us = clock_now_us() - ANSWER_S * KITH_SEC;
 
     return (t->n && t->heard_us[ASKS] < since_us) ||
            (t->later.n && t->heard_us[DELAYS] < since_us) ||
@@ -417,9 +416,9 @@ static void note_end(int number)
  * bus has grown. */
 static void end(struct mover *t, bool well)
 {
-    kith_time until_us = ask_now() + END_US;
+    kith_time until_us = clock_now_us() + END_US;
 
-    while (well && (t->n || t->later.n) && ask_now() < until_us)
+    while (well && (t->n || t->later.n) && clock_now_us() < until_us)
         well = turn(t, until_us) != NATS_LOST;
     for (size_t i = 0; well && i < BUS_LINKS; i++)
         (void)nats_flush(t->links[i], until_us);
@@ -432,20 +431,21 @@ bool bus_move(struct nats *const *links, kith_time until_us)
     bool well = true;
 
     for (size_t i = 0; i < BUS_LINKS; i++) /* servers were not silent while nobody listened */
-        t.heard_us[i] = t.links ? t.heard_us[i] + (ask_now() - t.left_us) : ask_now();
+        t.heard_us[i] = t.links ? t.heard_us[i] + (clock_now_us() - t.left_us) : clock_now_us();
     t.links = links;
     t.later.link = links[DELAYS];
     signal(SIGTERM, note_end);
-    while (well && !ends && ask_now() < until_us) {
+    while (well && !ends && clock_now_us() < until_us) {
         ask_more(&t);
-        well = turn(&t, kith_time_min(ask_now() + LOOK_US, until_us)) != NATS_LOST && !is_stuck(&t);
+        well = turn(&t, kith_time_min(clock_now_us() + LOOK_US, until_us)) != NATS_LOST &&
+               !is_stuck(&t);
     }
     signal(SIGTERM, SIG_DFL);
     if (ends)
         end(&t, well);
     arena_deinit(&t.mem);
     t.mem = (struct arena){0};
-    t.left_us = ask_now();
+    t.left_us = clock_now_us();
     if (!well)
         forget(&t);
     return well;

@@ -1,7 +1,5 @@
 #include "bus/queues/bus_sweep.h"
 
-#include "cmd/kith/ask.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -109,8 +107,8 @@ static void tell_of_dead(struct bus_link *b, const char *queue, const json_t *co
     struct arena mem = {0};
     struct bus_stored m = {0};
 
-    b->until_us = ask_now() + TELL_US;
-    while (more && ask_now() < b->until_us - SWEEP_US) {
+    b->until_us = clock_now_us() + TELL_US;
+    while (more && clock_now_us() < b->until_us - SWEEP_US) {
         struct bus_letter advisories[BUS_TOGETHER];
         size_t n = 0;
 
@@ -199,7 +197,7 @@ void sweep_queues(struct sweep *s)
     const json_t *stream;
     size_t i;
 
-    s->link.until_us = ask_now() + SWEEP_US;
+    s->link.until_us = clock_now_us() + SWEEP_US;
     json_t *all = bus_list_streams(&s->link);
 
     json_array_foreach(all, i, stream)
@@ -207,7 +205,7 @@ void sweep_queues(struct sweep *s)
         const char *name =
             json_string_value(json_object_get(json_object_get(stream, "config"), "name"));
 
-        if (s->link.nats && ask_now() < s->link.until_us && name && bus_is_queue(stream) &&
+        if (s->link.nats && clock_now_us() < s->link.until_us && name && bus_is_queue(stream) &&
             state_of(stream, "messages"))
             sweep_queue(s, suspects, name, stream);
     }

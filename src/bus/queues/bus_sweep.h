@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_SWEEP_H
-#define KITH_CMD_BUS_SWEEP_H
+#ifndef KITH_BUS_SWEEP_H
+#define KITH_BUS_SWEEP_H
 /*
  * Finds dead letters whose advisory was lost. A part of the service kith-bus.
  *

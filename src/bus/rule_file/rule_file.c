@@ -1,8 +1,8 @@
-#include "spec/rule_file.h"
+#include "bus/rule_file/rule_file.h"
 
 #include "base/subject.h"
 #include "base/time.h"
-#include "spec/rule_subject.h"
+#include "bus/rule_file/rule_subject.h"
 #include "spec/schema.h"
 #include "spec/units.h"
 

@@ -1,5 +1,5 @@
-#ifndef KITH_SPEC_RULE_FILE_H
-#define KITH_SPEC_RULE_FILE_H
+#ifndef KITH_BUS_RULE_FILE_H
+#define KITH_BUS_RULE_FILE_H
 /*
  * Stream rules, one for each YAML document:
  *

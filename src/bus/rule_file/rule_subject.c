@@ -1,4 +1,4 @@
-#include "spec/rule_subject.h"
+#include "bus/rule_file/rule_subject.h"
 
 #include "base/subject.h"
 

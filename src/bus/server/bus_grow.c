@@ -79,7 +79,7 @@ static int write_chunks(struct bus_link *b, FILE *file)
     struct nats_frame f;
 
     for (;;) {
-        int r = nats_next(b->nats, &f, ask_now() + GROW_WAIT_US);
+        int r = nats_next(b->nats, &f, clock_now_us() + GROW_WAIT_US);
 
         if (r)
             return bus_failed(b, r);
@@ -89,7 +89,7 @@ static int write_chunks(struct bus_link *b, FILE *file)
             return fflush(file) == 0 && fsync(fileno(file)) == 0
                        ? KITH_DONE
                        : kith_failed("cannot write the snapshot: %s", strerror(errno));
-        r = nats_answer(b->nats, &f, ask_now() + GROW_WAIT_US);
+        r = nats_answer(b->nats, &f, clock_now_us() + GROW_WAIT_US);
         if (r)
             return bus_failed(b, r);
     }
@@ -99,7 +99,7 @@ static int write_chunks(struct bus_link *b, FILE *file)
  * all else. They are subscribed to by their very name: servers wait 2 s for that, and a wildcard does not count. */
 static int fetch_snapshot(struct bus_link *b, const char *name, FILE *file)
 {
-    struct ulid id = ask_fresh_id();
+    struct ulid id = bus_fresh_id();
     struct bus_link other = {0};
     char chunks[64];
     int status = bus_open(&other, b->k);
@@ -316,11 +316,11 @@ static int convert(struct kith *k)
 
     if (!replace_own(&spec))
         extend(&spec, &mem);
-    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
+    struct apply request = {.id = bus_fresh_id(), .specs = &spec, .specs_n = 1};
 
     if (ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         status = wait_for_services(k, &(struct wait){.names = &name, .names_n = 1, .version = true},
-                                   ask_now() + GROW_START_MS * KITH_MS);
+                                   clock_now_us() + GROW_START_MS * KITH_MS);
     arena_deinit(&mem);
     return status;
 }
@@ -345,13 +345,13 @@ static int change_helpers(struct kith *k, enum command_kind kind)
 
     for (size_t i = 0; status == KITH_DONE && i < sizeof(names) / sizeof(*names); i++) {
         struct change request = {
-            .id = ask_fresh_id(), .kind = kind, .service = bytes_str(names[i])};
+            .id = bus_fresh_id(), .kind = kind, .service = bytes_str(names[i])};
 
         if (!bus_has_service(k, names[i]))
             continue;
         kith_tell("%s %s", kind == COMMAND_KIND_STOP ? "stopping" : "starting", names[i]);
         if (ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
-            status = wait_for_command(k, &request.id, ask_now() + GROW_WAIT_US);
+            status = wait_for_command(k, &request.id, clock_now_us() + GROW_WAIT_US);
     }
     return status;
 }

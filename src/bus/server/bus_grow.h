@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_GROW_H
-#define KITH_CMD_BUS_GROW_H
+#ifndef KITH_BUS_GROW_H
+#define KITH_BUS_GROW_H
 /* Shared by the parts of `kith messages grow`; bus_grow.c has its steps. The first argument is the directory. */
 #include "bus/nats/bus_link.h"
 

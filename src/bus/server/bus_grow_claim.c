@@ -46,7 +46,7 @@ static int find_id(struct buf *ret, struct kith *k)
     int r = file_read(ret, grow_path(&path, k, ID_FILE), ID_MAX);
 
     if (r == FILE_ABSENT) {
-        struct ulid id = ask_fresh_id();
+        struct ulid id = bus_fresh_id();
 
         buf_str(ret, ulid_text(&id).s);
         r = file_write(buf_cstr(&path), buf_bytes(ret), 0600);

@@ -1,6 +1,6 @@
 /* The last step of `kith messages grow`: saved streams come back on three servers. */
 #include "bus/server/bus_grow.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/kith.h"
 #include "os/file.h"
 
 #include <dirent.h>
@@ -56,7 +56,7 @@ static int send_chunks(struct bus_link *b, const char *to, FILE *file)
         len = fread(chunk, 1, sizeof(chunk), file);
         int r = nats_request(
             b->nats, (struct nats_message){.subject = subject, .payload = bytes_of(chunk, len)}, &f,
-            ask_now() + GROW_WAIT_US);
+            clock_now_us() + GROW_WAIT_US);
 
         if (r)
             return bus_failed(b, r);
@@ -93,11 +93,11 @@ static json_t *begin_restore(struct bus_link *b, const char *name, json_t *confi
 
         if (begun || !refusal.code)
             return begun;
-        if (!strstr(refusal.text, "already in use") || ask_now() >= b->until_us) {
+        if (!strstr(refusal.text, "already in use") || clock_now_us() >= b->until_us) {
             kith_failed("%s cannot be restored: %s", name, refusal.text);
             return NULL;
         }
-        ask_pause();
+        bus_pause();
         if (make_room(b, name))
             return NULL;
         json_decref(bus_try(b, removal, NULL, &refusal));
@@ -165,11 +165,11 @@ static int wait_for_copies(struct bus_link *b, const char *name)
             return KITH_DONE;
         if (!info && refusal.code != 404) /* for a moment only the server that got it knows of it */
             return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
-        if (ask_now() >= b->until_us)
+        if (clock_now_us() >= b->until_us)
             return kith_failed(
                 "%s is restored, but not on all three servers yet: its copy stays in %s", name,
                 kith_word(b->k, 0));
-        ask_pause();
+        bus_pause();
     }
 }
 
@@ -233,8 +233,8 @@ static int for_saved(struct bus_link *b, const char *ending,
         if (!end || strcmp(end, ending) != 0)
             continue;
         *end = 0;
-        b->until_us =
-            ask_now() + GROW_START_MS * KITH_MS; /* new servers elect one leader after the other */
+        b->until_us = clock_now_us() +
+                      GROW_START_MS * KITH_MS; /* new servers elect one leader after the other */
         status = act(b, e->d_name);
         ++*ret_n;
     }
@@ -282,7 +282,7 @@ static int bring_back_delays(struct bus_link *b)
     bool saved = access(grow_path(&path, b->k, BUS_LATER, "snapshot"), F_OK) == 0;
 
     buf_deinit(&path);
-    b->until_us = ask_now() + GROW_START_MS * KITH_MS;
+    b->until_us = clock_now_us() + GROW_START_MS * KITH_MS;
     return saved ? bring_back(b, BUS_LATER) : KITH_DONE;
 }
 

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_GROWING_H
-#define KITH_CMD_BUS_GROWING_H
+#ifndef KITH_BUS_GROWING_H
+#define KITH_BUS_GROWING_H
 /*
  * While the message bus grows, its streams are closed, and then exist only as files in one directory. A key in the
  * cluster records that from the first step to the last, even if the command is interrupted. It explains why streams are
@@ -7,8 +7,9 @@
  *
  * Its value is the id of the run, a space, and the directory's location for users to read.
  */
-#include "cmd/kith/kith.h"
 #include "control/catalog/bus.h" /* BUS_GROWING_KEY */
+
+struct kith;
 
 /* The value, in k->mem. Empty: the bus does not grow, or that cannot be found out. It says nothing. */
 struct bytes bus_growing_read(struct kith *k);

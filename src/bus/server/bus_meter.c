@@ -3,7 +3,6 @@
 #include "bus/nats/bus_link.h"
 #include "bus/nats/nats_socket.h"
 #include "bus/server/bus_metrics.h"
-#include "cmd/kith/ask.h"
 #include "control/bus/bus_service.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/bus_series.h"
@@ -28,9 +27,9 @@
 /* Until the server closes the connection. */
 static bool read_answer(struct buf *ret, int fd)
 {
-    kith_time until_us = ask_now() + ASK_MS * KITH_MS;
+    kith_time until_us = clock_now_us() + ASK_MS * KITH_MS;
 
-    for (kith_time left_us; ret->len < PAGE_MAX && (left_us = until_us - ask_now()) > 0;) {
+    for (kith_time left_us; ret->len < PAGE_MAX && (left_us = until_us - clock_now_us()) > 0;) {
         if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)(left_us / KITH_MS)) <= 0)
             return false;
         buf_reserve(ret, READ_BYTES);
@@ -128,7 +127,7 @@ static void ask_jetstream(struct bus_metrics *f, const char *host, json_t *jsz, 
 {
     struct questions q = {.figures = f};
     struct nats_message requests[BUS_METRICS_WORKERS + 1];
-    kith_time until_us = ask_now() + ASK_MS * KITH_MS;
+    kith_time until_us = clock_now_us() + ASK_MS * KITH_MS;
     size_t count = q.workers_n = bus_metrics_lack_taken(q.workers, jsz, varz, mem);
 
     for (size_t i = 0; i < count; i++)
@@ -164,14 +163,14 @@ static void measure(struct bus_metrics *f, const char *host, const char *port)
 {
     struct arena mem = {0};
     json_t *jsz = get_page(host, port, BUS_METRICS_JSZ);
-    kith_time now_us = ask_now();
+    kith_time now_us = clock_now_us();
     json_t *varz = jsz ? get_page(host, port, BUS_METRICS_VARZ) : NULL;
 
     if (varz) {
         ask_jetstream(f, host, jsz, varz, &mem);
         struct history_values sample = bus_metrics_sample(f, jsz, varz, now_us, &mem);
 
-        sample.from_ms = ask_wall_ms();
+        sample.from_ms = clock_wall_us() / KITH_MS;
         leave_sample(&sample);
     }
     json_decref(jsz);
@@ -184,7 +183,7 @@ void bus_meter_run(const char *host, const char *port, int pidfd)
     struct bus_metrics f = {0};
     struct pollfd server = {.fd = pidfd, .events = POLLIN};
 
-    while (poll(&server, 1, (int)(STEP_MS - (ask_wall_ms() + AHEAD_MS) % STEP_MS)) <= 0)
+    while (poll(&server, 1, (int)(STEP_MS - (clock_wall_us() / KITH_MS + AHEAD_MS) % STEP_MS)) <= 0)
         measure(&f, host, port);
     bus_metrics_deinit(&f);
 }

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_METER_H
-#define KITH_CMD_BUS_METER_H
+#ifndef KITH_BUS_METER_H
+#define KITH_BUS_METER_H
 /*
  * Measures the message bus server in whose directory it runs, shortly before each step of the history ends, and writes
  * the metrics there (control/catalog/bus_series.h). An unavailable value is a gap.

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_METRICS_H
-#define KITH_CMD_BUS_METRICS_H
+#ifndef KITH_BUS_METRICS_H
+#define KITH_BUS_METRICS_H
 /*
  * Derives the history's metrics (control/catalog/bus_series.h) from what one server of the message bus reports about
  * itself. It does no I/O.

@@ -17,6 +17,7 @@
 #include "bus/nats/bus_link.h"
 #include "bus/nats/nats_socket.h"
 #include "bus/server/bus_meter.h"
+#include "cmd/kith/kith.h"
 #include "control/bus/bus_service.h"
 #include "os/spawn.h"
 

@@ -128,9 +128,9 @@ static void tell_lost(const struct bytes *name, const char *why)
 {
     static kith_time next_us;
 
-    if (ask_now() < next_us)
+    if (clock_now_us() < next_us)
         return;
-    next_us = ask_now() + QUIET_US;
+    next_us = clock_now_us() + QUIET_US;
     kith_tell(BYTES_FMT " is not forwarded: %s", BYTES_ARG(*name), why);
 }
 
@@ -169,7 +169,7 @@ static bool take_from_kith(struct kith *k, struct bus_link *b, const struct ask 
         for (uint32_t i = 0; i < d->messages_n; i++)
             post(b, &d->messages[i]);
         *taken += d->messages_n;
-        if (nats_flush(b->nats, ask_now() + FLUSH_US))
+        if (nats_flush(b->nats, clock_now_us() + FLUSH_US))
             return false;
         ask_tell(k, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
     }
@@ -184,7 +184,7 @@ static int pass_to_bus(struct kith *k, struct bus_link *b)
                                 .patterns_n = (uint32_t)k->args.words_n,
                                 .lease_ms = LEASE_MS,
                                 .for_bus = true};
-    kith_time renew_us = ask_now() + RENEW_US;
+    kith_time renew_us = clock_now_us() + RENEW_US;
     uint64_t taken = 0;
     int status;
 
@@ -202,10 +202,10 @@ static int pass_to_bus(struct kith *k, struct bus_link *b)
         if (!take_from_kith(k, b, &a, &taken))
             return kith_failed("a connection was lost");
         arena_reset(&k->mem);
-        if (ask_now() < renew_us)
+        if (clock_now_us() < renew_us)
             continue;
         ask_tell(k, WIRE_SUBSCRIBE, &request);
-        renew_us = ask_now() + RENEW_US;
+        renew_us = clock_now_us() + RENEW_US;
         if (waitpid(-1, NULL, WNOHANG) > 0)
             return kith_failed("the reverse forwarder has exited");
     }
@@ -280,7 +280,7 @@ static int pass_from_bus(struct kith *k, struct bus_link *b)
         nats_subscribe(b->nats, arena_str(&k->mem, subjects[i]), BUS_TOPICS);
     while (status == KITH_DONE) {
         struct nats_frame f;
-        int r = nats_next(b->nats, &f, w.n ? 0 : ask_now() + KITH_MIN);
+        int r = nats_next(b->nats, &f, w.n ? 0 : clock_now_us() + KITH_MIN);
 
         if (r == 0)
             status = take_from_bus(&w, &f);

@@ -112,13 +112,6 @@ int bus_rule_apply(struct kith *k)
     return status;
 }
 
-int bus_rules_reader(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
-{
-    struct bus_rules_read *r = ret;
-
-    return rule_file_read(&r->specs, &r->n, text, mem, errors);
-}
-
 /* ---- showing them ---- */
 
 static uint64_t number_in(const struct bus_stored *m, const char *header)

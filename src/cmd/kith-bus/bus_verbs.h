@@ -22,6 +22,11 @@ int bus_rule_list(struct kith *k);
 int bus_rule_show(struct kith *k);
 int bus_rule_remove(struct kith *k);
 
+/* Rows of a table, or all there is to say for programs; takes `rows` over. `columns`: names, NULL at the end. */
+int bus_show_list(struct kith *k, json_t *rows, const char *const *columns);
+int bus_show_one(struct kith *k, json_t *object);
+
+int bus_check_name(struct kith *k, const char *name); /* of a stream or queue; KITH_USAGE: said */
 int bus_show_stream(struct bus_link *b, const char *name, bool queue);
 
 /* A queue with priorities has a consumer for each: BUS_WORKERS and bus_rank_end(rank), 0 the highest. */

@@ -1,6 +1,5 @@
 #include "bus/replicator/daemon/replicator_driver.h"
 
-#include "cmd/kith/ask.h"
 #include "wire/text.h"
 
 #include <stdlib.h>
@@ -17,8 +16,8 @@
 
 static bool is_connected(struct replicator_driver *d)
 {
-    if (!d->link.nats && ask_now() >= d->open_us && bus_open_roaming(&d->link, d->k, d->turn))
-        d->open_us = ask_now() + RECONNECT_US;
+    if (!d->link.nats && clock_now_us() >= d->open_us && bus_open_roaming(&d->link, d->k, d->turn))
+        d->open_us = clock_now_us() + RECONNECT_US;
     bus_renew(&d->link);
     return d->link.nats != NULL;
 }
@@ -27,9 +26,9 @@ static bool is_connected(struct replicator_driver *d)
 static void try_next_server(struct replicator_driver *d, struct bytes subject, int r)
 {
     d->timeouts++;
-    if (r == NATS_LATE && ask_now() >= d->quiet_us) {
+    if (r == NATS_LATE && clock_now_us() >= d->quiet_us) {
         kith_tell("the message bus does not answer " BYTES_FMT ": retrying", BYTES_ARG(subject));
-        d->quiet_us = ask_now() + QUIET_US;
+        d->quiet_us = clock_now_us() + QUIET_US;
     }
     d->turn++;
     bus_close(&d->link);
@@ -39,7 +38,7 @@ static bool request_one(struct replicator_driver *d, struct nats_message m, stru
 {
     if (!is_connected(d))
         return false;
-    int r = nats_request(d->link.nats, m, ret, ask_now() + REQUEST_US);
+    int r = nats_request(d->link.nats, m, ret, clock_now_us() + REQUEST_US);
 
     if (r)
         try_next_server(d, m.subject, r);
@@ -52,7 +51,7 @@ static bool request_all(struct replicator_driver *d, const struct nats_message *
 {
     if (!is_connected(d))
         return false;
-    int r = nats_request_all(d->link.nats, m, n, take, arg, ask_now() + BATCH_US);
+    int r = nats_request_all(d->link.nats, m, n, take, arg, clock_now_us() + BATCH_US);
 
     if (r)
         try_next_server(d, m[0].subject, r);

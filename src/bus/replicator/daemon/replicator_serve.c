@@ -9,19 +9,19 @@
 static kith_time read_clock(void *context)
 {
     (void)context;
-    return ask_now();
+    return clock_now_us();
 }
 
 static void pause_briefly(void *context)
 {
     (void)context;
-    ask_pause();
+    bus_pause();
 }
 
 static struct ulid fresh_id(void *context)
 {
     (void)context;
-    return ask_fresh_id();
+    return bus_fresh_id();
 }
 
 static void log_line(void *context, const char *line)
@@ -71,7 +71,7 @@ static void remove_service(struct kith *k)
     kith_tell(
         "no stream or queue is replicated over a bridge any more: this service removes itself");
     (void)ask_once(k, WIRE_CHANGE,
-                   &(struct change){.id = ask_fresh_id(),
+                   &(struct change){.id = bus_fresh_id(),
                                     .kind = COMMAND_KIND_RM,
                                     .service = bytes_str(BUS_BRIDGE)},
                    ASK_TIMEOUT_MS);
@@ -89,7 +89,7 @@ int bus_replicator_serve(struct kith *k)
 
     replicator_driver_attach(&driver, &io);
     /* No run sends a parcel each microsecond, so these numbers follow those of earlier runs. */
-    struct replicator *r = replicator_new(&io, (uint64_t)ask_wall_ms() * 1000);
+    struct replicator *r = replicator_new(&io, (uint64_t)(clock_wall_us() / KITH_MS) * 1000);
     int status = bus_own_peer(k);
 
     if (status == KITH_DONE)

@@ -1,6 +1,6 @@
 /* `kith call`: one function. */
 #include "bus/rpc/daemon/bus_caller.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/kith.h"
 #include "cmd/kith/object.h"
 #include "jsonschema/json_exact.h"
 #include "view/view_yaml.h"
@@ -34,7 +34,7 @@ static int request(struct caller *c, const char *function, const char *text, str
     bool may_repeat = caller_may_repeat(c, function);
 
     caller_post(c, function, text, token);
-    call_watch_sent(&w, may_repeat, ask_now());
+    call_watch_sent(&w, may_repeat, clock_now_us());
     for (;;) {
         int r = nats_next(c->bus.nats, f, kith_time_min(c->until_us, w.lost_us));
 
@@ -44,15 +44,15 @@ static int request(struct caller *c, const char *function, const char *text, str
             if (r == NATS_LOST && caller_move(c))
                 return NO_SERVER;
             caller_post(c, function, text, token);
-            call_watch_sent(&w, may_repeat, ask_now());
+            call_watch_sent(&w, may_repeat, clock_now_us());
         } else if (r) {
             return r;
         } else if (nats_token(c->bus.nats, f, &found) && found == token) {
             if (!caller_is_early(c, function, f))
                 return 0;
-            call_watch_early(&w, ask_now());
+            call_watch_early(&w, clock_now_us());
         } else if (caller_is_sign(c->bus.nats, f, &found) && found == token) {
-            call_watch_heard(&w, ask_now());
+            call_watch_heard(&w, clock_now_us());
         }
     }
 }

@@ -3,7 +3,7 @@
 #include "bus/rpc/call_cache.h"
 #include "bus/rpc/call_graph.h"
 #include "bus/rpc/daemon/bus_caller.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/kith.h"
 #include "cmd/kith/object.h"
 #include "jsonschema/json_exact.h"
 #include "view/view_yaml.h"
@@ -29,7 +29,7 @@ static void post_step(struct many *m, const struct call_step *s)
     struct buf text = {0};
 
     json_exact_write(&text, s->arguments, JSON_COMPACT);
-    call_watch_sent(&m->watches[s->number], caller_may_repeat(&m->c, s->function), ask_now());
+    call_watch_sent(&m->watches[s->number], caller_may_repeat(&m->c, s->function), clock_now_us());
     caller_post(&m->c, s->function, buf_cstr(&text), m->tokens + s->number + 1);
     buf_deinit(&text);
 }
@@ -138,13 +138,13 @@ static void take_frame(struct many *m, const struct nats_frame *f, kith_time now
 /* The caller's own server is lost, and with it the answers to all calls that are out. */
 static void move(struct many *m)
 {
-    if (ask_now() >= m->c.until_us || caller_move(&m->c)) {
+    if (clock_now_us() >= m->c.until_us || caller_move(&m->c)) {
         give_up(m, "the connection to the message bus was lost; the call may have completed");
         return;
     }
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++)
         m->watches[i] = (struct call_watch){0};
-    repeat_lost(m, ask_now(),
+    repeat_lost(m, clock_now_us(),
                 "its server of the message bus was lost; the call may have completed");
 }
 
@@ -153,14 +153,14 @@ static void run(struct many *m)
     struct call_step s;
     struct nats_frame f;
 
-    m->looked_us = ask_now();
+    m->looked_us = clock_now_us();
     for (;;) {
         while (call_graph_next(m->graph, &s))
             make(m, &s);
         if (!m->waiting)
             return;
         int r = nats_next(m->c.bus.nats, &f, kith_time_min(m->c.until_us, m->looked_us + KITH_SEC));
-        kith_time now_us = ask_now();
+        kith_time now_us = clock_now_us();
 
         if (r == NATS_LOST)
             move(m);

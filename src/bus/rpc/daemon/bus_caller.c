@@ -18,10 +18,11 @@
 void caller_renew(struct caller *c)
 {
     const char *deadline = getenv("KITH_DEADLINE");
-    int64_t left_ms = deadline ? strtoll(deadline, NULL, 10) - ask_wall_ms() : BUS_USUAL_MS;
+    int64_t left_ms =
+        deadline ? strtoll(deadline, NULL, 10) - clock_wall_us() / KITH_MS : BUS_USUAL_MS;
     int64_t most_ms = ask_timeout_ms(c->bus.k, BUS_USUAL_MS);
 
-    c->until_us = ask_now() + (left_ms < most_ms ? left_ms : most_ms) * KITH_MS;
+    c->until_us = clock_now_us() + (left_ms < most_ms ? left_ms : most_ms) * KITH_MS;
 }
 
 void caller_hear_signs(struct nats *n)
@@ -61,7 +62,7 @@ int caller_move(struct caller *c)
 
     if (status == KITH_DONE)
         caller_hear_signs(c->bus.nats);
-    c->settled_us = ask_now() + SETTLE_US;
+    c->settled_us = clock_now_us() + SETTLE_US;
     return status;
 }
 
@@ -74,7 +75,7 @@ void caller_close(struct caller *c)
 
 void caller_post(struct caller *c, const char *function, const char *text, uint64_t token)
 {
-    kith_time left_us = c->until_us - ask_now();
+    kith_time left_us = c->until_us - clock_now_us();
 
     buf_reset(&c->headers);
     /* Headers take servers longer than a small payload: the usual time goes without saying. */
@@ -108,7 +109,7 @@ bool caller_may_repeat(const struct caller *c, const char *function)
 
 bool caller_is_early(const struct caller *c, const char *function, const struct nats_frame *f)
 {
-    return nats_frame_status(f) == NOBODY && ask_now() < c->settled_us &&
+    return nats_frame_status(f) == NOBODY && clock_now_us() < c->settled_us &&
            caller_may_repeat(c, function);
 }
 

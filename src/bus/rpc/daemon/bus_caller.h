@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_CALLER_H
-#define KITH_CMD_BUS_CALLER_H
+#ifndef KITH_BUS_CALLER_H
+#define KITH_BUS_CALLER_H
 /*
  * What `kith call` and `kith call many` share: the connection, sending a call, and knowing when it is lost. A call
  * that is lost is sent again only if its function is pure or idempotent. Rules share what needs no `struct caller`.

@@ -8,7 +8,7 @@
 #include "bus/rpc/call_cache.h"
 #include "bus/rpc/daemon/bus_program.h"
 #include "bus/rpc/function_book.h"
-#include "cmd/kith/ask.h"
+#include "cmd/kith/kith.h"
 #include "control/catalog/bus.h" /* BUS_ALIVE */
 #include "jsonschema/json_exact.h"
 #include "os/file.h"
@@ -113,9 +113,10 @@ static int start(struct worker *w, struct job *j)
     char name[FUNCTION_SPEC_NAME_MAX + 1], ms[24];
 
     if (j->patient)
-        j->until_us = ask_now() + j->span_us;
+        j->until_us = clock_now_us() + j->span_us;
     snprintf(name, sizeof(name), BYTES_FMT, BYTES_ARG(j->function->spec.name));
-    snprintf(ms, sizeof(ms), "%" PRId64, ask_wall_ms() + (j->until_us - ask_now()) / KITH_MS);
+    snprintf(ms, sizeof(ms), "%" PRId64,
+             clock_wall_us() / KITH_MS + (j->until_us - clock_now_us()) / KITH_MS);
     setenv("KITH_FUNCTION", name, 1);
     setenv("KITH_DEADLINE", ms, 1);
     if (j->trace.s[0])
@@ -202,7 +203,7 @@ static void tell(struct worker *w, struct job *j, kith_time now_us)
 /* What programs have said; and those whose caller waits no longer are ended. */
 static void go_on(struct worker *w)
 {
-    kith_time now_us = ask_now();
+    kith_time now_us = clock_now_us();
 
     for (size_t i = 0; i < w->jobs_n; i++) {
         struct job *j = &w->jobs[i];
@@ -281,10 +282,10 @@ static void take_call(struct worker *w, const struct nats_frame *f)
                          .arguments = arguments,
                          .reply = reply,
                          .trace = bus_trace_read(f),
-                         .until_us = patient ? KITH_NEVER : ask_now() + span_us_of(f),
+                         .until_us = patient ? KITH_NEVER : clock_now_us() + span_us_of(f),
                          .span_us = span_us_of(f),
                          .patient = patient};
-        tell(w, &w->jobs[w->jobs_n - 1], ask_now()); /* before anything can go wrong */
+        tell(w, &w->jobs[w->jobs_n - 1], clock_now_us()); /* before anything can go wrong */
     }
     buf_deinit(&why);
 }
@@ -373,7 +374,7 @@ static int take_all(struct worker *w)
 static void wait_for_something(const struct worker *w)
 {
     struct pollfd polls[AT_ONCE * PROGRAM_POLLS + 1];
-    kith_time next_us = ask_now() + KITH_SEC;
+    kith_time next_us = clock_now_us() + KITH_SEC;
     size_t n = 0;
 
     polls[n++] = nats_poll(w->nats);
@@ -385,7 +386,7 @@ static void wait_for_something(const struct worker *w)
         if (!w->jobs[i].late)
             next_us = kith_time_min(next_us, w->jobs[i].tell_us);
     }
-    kith_time left_us = next_us - ask_now();
+    kith_time left_us = next_us - clock_now_us();
 
     poll(polls, n, left_us > 0 ? (int)(left_us / KITH_MS) + 1 : 0);
 }
@@ -408,13 +409,13 @@ static int serve(struct worker *w)
     for (;;) {
         if (told_to_end && end_us == KITH_NEVER) {
             nats_unsubscribe(w->nats);
-            end_us = ask_now() + DRAIN_US; /* what is on its way comes still */
+            end_us = clock_now_us() + DRAIN_US; /* what is on its way comes still */
         }
         go_on(w);
         if (take_all(w) == NATS_LOST || nats_watch(w->nats) == NATS_LOST)
             return KITH_FAILED;
         start_waiting(w);
-        if (!w->jobs_n && ask_now() >= end_us && nats_poll(w->nats).events == POLLIN)
+        if (!w->jobs_n && clock_now_us() >= end_us && nats_poll(w->nats).events == POLLIN)
             return KITH_DONE;
         wait_for_something(w);
     }
@@ -431,7 +432,7 @@ static void drop_all(struct worker *w)
         if (j->runs)
             program_kill(&j->program);
         while (j->runs && !program_go_on(&j->program, &status))
-            ask_pause();
+            bus_pause();
         forget(w, 0);
     }
 }
@@ -465,7 +466,7 @@ int bus_function_serve(struct kith *k)
 {
     struct worker *w = mem_alloc(sizeof(*w)); /* too large for the stack */
     struct bus_link b = {0};
-    struct ulid id = ask_fresh_id();
+    struct ulid id = bus_fresh_id();
     int status = learn(w);
 
     snprintf(w->id, sizeof(w->id), "%s", ulid_text(&id).s);

@@ -1,6 +1,7 @@
 /* `kith functions`: what can be called, by the files of services and by what answers on the message bus. */
 #include "bus/nats/bus_link.h"
 #include "bus/rpc/function_book.h"
+#include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "jsonschema/json_exact.h"
@@ -74,7 +75,7 @@ void bus_learn_functions(struct kith *k, struct bus_link *b, struct function_boo
     add_declared(k, ret);
     if (!b)
         return;
-    kith_time until_us = ask_now() + INFO_US;
+    kith_time until_us = clock_now_us() + INFO_US;
 
     nats_post(b->nats, (struct nats_message){.subject = bytes_str("$SRV.INFO")}, 1);
     while (nats_next(b->nats, &f, until_us) == 0)

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_PROGRAM_H
-#define KITH_CMD_BUS_PROGRAM_H
+#ifndef KITH_BUS_PROGRAM_H
+#define KITH_BUS_PROGRAM_H
 /*
  * A program that runs for one call. It reads text on standard input, and prints its result on standard output. The last
  * line on standard error is its error message. It has its own process group, which is killed when it exits.

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_BUS_RULE_H
-#define KITH_CMD_BUS_RULE_H
+#ifndef KITH_BUS_RULE_H
+#define KITH_BUS_RULE_H
 /*
  * Stream rules: shared by `kith rule` and the service BUS_RULE_HELPER.
  *
@@ -9,9 +9,9 @@
  */
 #include "bus/nats/bus_link.h"
 #include "bus/rpc/function_book.h"
+#include "bus/rule_file/rule_file.h"
 #include "bus/rules/rule_run.h"
 #include "control/catalog/bus.h"
-#include "spec/rule_file.h"
 
 #define BUS_RULES          "KITH-RULES"
 #define BUS_RULE_STATE     "KITH-RULE-STATE"

@@ -7,7 +7,6 @@
 #include "bus/rpc/async_call.h"
 #include "bus/rpc/daemon/bus_caller.h"
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
 #include "os/file.h"
 
 #include <stdlib.h>
@@ -36,7 +35,7 @@ static void read_book(struct rule_book *b)
     const char *folder = getenv("KITH_MESSAGES"), *service;
     struct buf path = {0}, text = {0};
 
-    b->due_us = ask_now() + BOOK_US;
+    b->due_us = clock_now_us() + BOOK_US;
     buf_printf(&path, "%s/" BUS_RULE_CALLABLE, folder ? folder : ".");
     if (file_read(&text, buf_cstr(&path), FILE_SPEC_TEXT_MAX) == 0 &&
         !bytes_equal(buf_bytes(&text), buf_bytes(&b->text))) {
@@ -94,11 +93,11 @@ static void take_answer(struct rule_calls *c, struct rule_call *call, const stru
     struct bytes refusal = nats_frame_header(lines, "Nats-Service-Error");
 
     if (nats_frame_status(f)) {
-        call_errand_unheard(&call->errand, ask_now());
+        call_errand_unheard(&call->errand, clock_now_us());
         return;
     }
     if (nats_frame_header(lines, BUS_NOT_RUN).len) {
-        call_errand_returned(&call->errand, ask_now());
+        call_errand_returned(&call->errand, clock_now_us());
         return;
     }
     if (refusal.len)
@@ -109,7 +108,7 @@ static void take_answer(struct rule_calls *c, struct rule_call *call, const stru
     else
         call->result.letter.payload = arena_bytes(&c->mem, f->payload);
     call->over = true;
-    c->answered_us = ask_now();
+    c->answered_us = clock_now_us();
 }
 
 static struct rule_call *find(const struct rule_calls *c, uint64_t token)
@@ -135,7 +134,7 @@ bool rule_calls_sign(struct rule_calls *c, uint64_t token, const struct nats_fra
     struct rule_call *call = find(c, token);
 
     if (call)
-        call_errand_heard(&call->errand, bytes_equal_str(f->payload, BUS_WAITS), ask_now());
+        call_errand_heard(&call->errand, bytes_equal_str(f->payload, BUS_WAITS), clock_now_us());
     return call != NULL;
 }
 
@@ -152,14 +151,14 @@ static void post(struct rule_call *call, struct rule_line *line)
                                     .call = true},
               call->token);
     buf_deinit(&headers);
-    call_errand_sent(&call->errand, ask_now());
+    call_errand_sent(&call->errand, clock_now_us());
 }
 
 /* Sends it or gives it up, if that is due. Returns when to come again. */
 static kith_time look_after(const struct rule_calls *c, struct rule_call *call,
                             struct rule_line *line)
 {
-    kith_time now_us = call->errand.out ? line->read_us : ask_now();
+    kith_time now_us = call->errand.out ? line->read_us : clock_now_us();
     struct call_plan plan = call_errand_plan(&call->errand, call->traits, c->answered_us);
 
     if (plan.at_us <= now_us) {
@@ -196,7 +195,7 @@ kith_time rule_calls_go_on(struct rule_calls *c, struct rule_out *out, struct ru
     kith_time next_us = KITH_NEVER;
 
     hand_on(c, out);
-    if (rule_calls_wait(c) && ask_now() >= line->book.due_us)
+    if (rule_calls_wait(c) && clock_now_us() >= line->book.due_us)
         read_book(&line->book);
     for (size_t i = c->first; i < last_out(c); i++) {
         if (!c->items[i].over)

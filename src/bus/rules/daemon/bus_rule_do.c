@@ -102,9 +102,9 @@ static int count_alert(struct control_metrics *f, struct bytes rule)
 
 static void tell_figures(struct kith *k, struct control_metrics *f)
 {
-    if (ask_now() - f->told_us < FIGURE_US)
+    if (clock_now_us() - f->told_us < FIGURE_US)
         return;
-    f->told_us = ask_now();
+    f->told_us = clock_now_us();
     for (size_t i = 0; i < FIGURES; i++) {
         struct give_figures request = {.service = bytes_str(f->of[i].rule),
                                        .instance = bytes_str("rule"),

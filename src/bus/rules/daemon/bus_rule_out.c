@@ -6,7 +6,6 @@
  * whose call has failed, is a dead letter.
  */
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,23 +24,24 @@ static bool is_kept(struct rule_out *out, struct bytes subject)
     size_t n = sizeof(out->known) / sizeof(*out->known);
 
     for (size_t i = 0; i < n; i++) {
-        if (out->known[i].until_us > ask_now() && bytes_equal_str(subject, out->known[i].subject))
+        if (out->known[i].until_us > clock_now_us() &&
+            bytes_equal_str(subject, out->known[i].subject))
             return out->known[i].kept;
     }
     struct rule_known *k = &out->known[out->known_at++ % n];
 
     k->kept = !bus_is_for_nobody(out->b, (struct nats_message){.subject = subject});
     snprintf(k->subject, sizeof(k->subject), BYTES_FMT, BYTES_ARG(subject));
-    k->until_us = subject.len < sizeof(k->subject) ? ask_now() + KNOWN_US : 0;
+    k->until_us = subject.len < sizeof(k->subject) ? clock_now_us() + KNOWN_US : 0;
     return k->kept;
 }
 
 static void count_dead(struct rule_job *job, struct bytes subject, const char *why)
 {
     job->failed++;
-    if (job->told_us && ask_now() < job->told_us + QUIET_US)
+    if (job->told_us && clock_now_us() < job->told_us + QUIET_US)
         return;
-    job->told_us = ask_now();
+    job->told_us = clock_now_us();
     kith_tell("%s: a message for " BYTES_FMT " is a dead letter: %s", job->name, BYTES_ARG(subject),
               why);
 }
@@ -71,7 +71,7 @@ static int store_each(struct rule_out *out, const struct rule_waits *const *all,
 
     for (size_t i = 0; status == KITH_DONE && i < n; i++) {
         bus_renew(out->b);
-        out->b->until_us = ask_now() + OUT_S * KITH_SEC;
+        out->b->until_us = clock_now_us() + OUT_S * KITH_SEC;
         if (bus_store(out->b, &all[i]->letter, 1))
             status = bury(out, all[i], all[i]->letter.subject, "its stream refuses it");
     }

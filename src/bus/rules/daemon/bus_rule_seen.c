@@ -3,7 +3,6 @@
  * himself: at what came to a stream in the time after the rule was kept last, which is when the one before ended.
  */
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "bus/rpc/daemon/bus_caller.h"
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -61,14 +60,15 @@ static void open_job(struct serving *s, struct rule_job *job)
     int64_t from_ms = job->since_ms || job->rule.mode == RULE_STATE ? job->since_ms : job->file_ms;
 
     rule_run_free(job->run);
-    job->run = rule_run_new(&job->rule, job->spec->from_n, ask_wall_ms(), rule_out_take, job);
+    job->run =
+        rule_run_new(&job->rule, job->spec->from_n, clock_wall_us() / KITH_MS, rule_out_take, job);
     for (uint32_t i = 0; i < job->spec->from_n; i++)
         job->sources[i] = (struct rule_source){.subject = arena_str(&job->mem, job->spec->from[i]),
                                                .from_ms = from_ms,
-                                               .known_ms = ask_wall_ms()};
+                                               .known_ms = clock_wall_us() / KITH_MS};
     bus_renew(&s->out_link);
     job->sources_n = rule_job_load(&s->out_link, job) ? 0 : job->spec->from_n;
-    job->again_us = ask_now() + AGAIN_US;
+    job->again_us = clock_now_us() + AGAIN_US;
     kith_tell(job->sources_n ? "%s: runs" : "%s: does not run yet", job->name);
 }
 
@@ -248,10 +248,10 @@ static kith_time ask_sources(struct serving *s, struct rule_job *job)
 /* Once a second; calls that are answered sooner cost nothing for it. */
 static void show(struct serving *s, struct rule_job *job)
 {
-    bool due = job->show_us && ask_now() >= job->show_us;
+    bool due = job->show_us && clock_now_us() >= job->show_us;
 
     if (due || !job->show_us)
-        job->show_us = ask_now() + SAVE_US;
+        job->show_us = clock_now_us() + SAVE_US;
     if (due)
         rule_job_show(&s->out_link, job);
 }
@@ -259,7 +259,7 @@ static void show(struct serving *s, struct rule_job *job)
 /* *next_us is lowered to when to come again. */
 static int look_after(struct serving *s, struct rule_job *job, kith_time *next_us)
 {
-    if (!job->sources_n && ask_now() >= job->again_us)
+    if (!job->sources_n && clock_now_us() >= job->again_us)
         open_job(s, job);
     if (!job->sources_n)
         return KITH_DONE;
@@ -271,7 +271,7 @@ static int look_after(struct serving *s, struct rule_job *job, kith_time *next_u
         *next_us = kith_time_min(*next_us, rule_calls_go_on(&job->calls, &s->out, &s->in));
     }
     rule_out_flush(&s->out);
-    if (s->out.failed || (ask_now() >= save_due_us(job) && rule_job_save(&s->out_link, job)))
+    if (s->out.failed || (clock_now_us() >= save_due_us(job) && rule_job_save(&s->out_link, job)))
         return KITH_FAILED;
     *next_us = kith_time_min(*next_us, save_due_us(job));
     if (rule_calls_wait(&job->calls))
@@ -284,7 +284,7 @@ static int look_after_all(struct serving *s, kith_time *ret_us)
 {
     int status = KITH_DONE;
 
-    *ret_us = kith_time_min(ask_now() + KITH_SEC,
+    *ret_us = kith_time_min(clock_now_us() + KITH_SEC,
                             rule_source_ask(&s->files, &s->in, &s->out_link, BATCH, WAITS_MS));
     for (struct rule_job *job = s->jobs; job && status == KITH_DONE; job = job->next)
         status = look_after(s, job, ret_us);
@@ -341,8 +341,8 @@ static int serve(struct serving *s)
             take(s, &f);
         if (r == 0 && n % BATCH)
             continue;
-        if (r == NATS_LATE || s->in.read_us < ask_now() - BUSY_US)
-            s->in.read_us = r == NATS_LATE ? ask_now() : ask_now() - BUSY_US;
+        if (r == NATS_LATE || s->in.read_us < clock_now_us() - BUSY_US)
+            s->in.read_us = r == NATS_LATE ? clock_now_us() : clock_now_us() - BUSY_US;
         if (look_after_all(s, &next_us))
             return KITH_FAILED;
         if (r == NATS_LATE)

@@ -3,7 +3,6 @@
  * falls silent or is gone another one is made, and what it hands out a second time is passed over.
  */
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
 
 #define LATE_US  (2 * KITH_SEC)  /* after a request should have ended */
 #define AGAIN_US (10 * KITH_SEC) /* for a stream that is not there */
@@ -30,7 +29,7 @@ static void open_tap(struct rule_source *s, struct bus_link *b)
 
     bus_renew(b);
     s->token = 0;
-    s->due_us = ask_now() + AGAIN_US;
+    s->due_us = clock_now_us() + AGAIN_US;
     s->is_open =
         bus_rule_stream(b, stream, sizeof(stream), bytes_str(s->subject), &last) == KITH_DONE &&
         bus_tap_open(b, &s->tap, stream, s->subject, start_of(s->place, last, s->from_ms)) ==
@@ -49,12 +48,12 @@ kith_time rule_source_ask(struct rule_source *s, struct rule_line *line, struct 
 {
     if (s->token && s->due_us <= line->read_us)
         close_tap(s);
-    if (!s->is_open && s->due_us <= ask_now())
+    if (!s->is_open && s->due_us <= clock_now_us())
         open_tap(s, b);
     if (s->is_open && !s->token) {
         s->token = ++line->tokens;
         s->asked = batch;
-        s->due_us = ask_now() + waits_ms * KITH_MS + LATE_US;
+        s->due_us = clock_now_us() + waits_ms * KITH_MS + LATE_US;
         bus_tap_ask(&s->tap, line->link.nats, batch, waits_ms, s->token);
         nats_flush(line->link.nats, /* until_us= */ 0); /* its time runs from now */
     }
@@ -68,7 +67,7 @@ bool rule_source_gave(struct rule_source *s, const struct nats_frame *f, struct 
         return false;
     if (s->asked && --s->asked == 0)
         s->token = 0;
-    s->known_ms = ask_wall_ms();
+    s->known_ms = clock_wall_us() / KITH_MS;
     return true;
 }
 
@@ -80,10 +79,11 @@ bool rule_source_ends(struct rule_source *s, uint64_t token, const struct nats_f
         return false;
     s->token = 0;
     if (status == 404 || status == 408) { /* there are no more for now */
-        s->known_ms = ask_wall_ms();
+        s->known_ms = clock_wall_us() / KITH_MS;
     } else {
         close_tap(s);
-        s->due_us = ask_now() + KITH_SEC; /* whatever refuses it is not asked in a tight loop */
+        s->due_us =
+            clock_now_us() + KITH_SEC; /* whatever refuses it is not asked in a tight loop */
     }
     return true;
 }

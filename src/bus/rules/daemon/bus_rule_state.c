@@ -9,7 +9,6 @@
  * another stream, BUS_RULE_MARKS. A rule whose mark is newer than its state goes on behind the mark.
  */
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -79,7 +78,7 @@ static int64_t kept_long_ago(const struct bus_stored *head)
     int64_t ms = 0;
 
     return time.kind == VALUE_NUMBER && decimal_whole(&ms, time.number) &&
-                   ask_wall_ms() - ms > TWINS_MS
+                   clock_wall_us() / KITH_MS - ms > TWINS_MS
                ? ms
                : 0;
 }
@@ -92,7 +91,8 @@ static int read_memory(struct bus_link *b, struct rule_job *job, const struct bu
 
     job->kept_ms = kept_long_ago(head);
     job->failed = number_in(head, "Rule-Failed");
-    if (status == KITH_DONE && rule_run_load(job->run, buf_bytes(&state), ask_wall_ms()))
+    if (status == KITH_DONE &&
+        rule_run_load(job->run, buf_bytes(&state), clock_wall_us() / KITH_MS))
         status = kith_failed(
             "%s: its saved state cannot be read: run `kith rule rm %s`, and apply it again",
             job->name, job->name);
@@ -192,7 +192,7 @@ static int save_parts(struct bus_link *b, const struct rule_job *job, struct byt
 
     for (size_t i = 1; status == KITH_DONE && i * size < state.len; i++) {
         size_t len = state.len - i * size < size ? state.len - i * size : size;
-        struct ulid drawn = ask_fresh_id();
+        struct ulid drawn = bus_fresh_id();
         struct ulid_text id = ulid_text(&drawn);
         struct bus_letter l = {
             .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s.%" PRIu64 ".%zu",
@@ -223,7 +223,7 @@ static int save_head(struct bus_link *b, struct rule_job *job, const char *heade
                      struct bytes payload, struct arena *mem)
 {
     struct bus_refusal refusal = {0};
-    struct ulid drawn = ask_fresh_id();
+    struct ulid drawn = bus_fresh_id();
     struct ulid_text id = ulid_text(&drawn);
     struct nats_message m = {
         .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s", job->name)),
@@ -246,7 +246,7 @@ static int save_head(struct bus_link *b, struct rule_job *job, const char *heade
 
 static int save_mark(struct bus_link *b, const char *key, const char *headers, struct arena *mem)
 {
-    struct ulid drawn = ask_fresh_id();
+    struct ulid drawn = bus_fresh_id();
     struct ulid_text id = ulid_text(&drawn);
     struct bus_letter l = {.subject =
                                bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", key)),
@@ -274,7 +274,7 @@ void rule_job_show(struct bus_link *b, struct rule_job *job)
 
 int rule_job_save(struct bus_link *b, struct rule_job *job)
 {
-    kith_time began_us = ask_now();
+    kith_time began_us = clock_now_us();
     struct arena mem = {0};
     struct buf state = {0};
     size_t size = part_size(b);
@@ -292,7 +292,7 @@ int rule_job_save(struct bus_link *b, struct rule_job *job)
     if (status == KITH_DONE && job->acted)
         status = save_mark(b, job->name, print_places(job, &mem), &mem);
     job->changed = job->acted = false;
-    job->saved_us = ask_now();
+    job->saved_us = clock_now_us();
     job->saving_us = job->saved_us - began_us;
     buf_deinit(&state);
     arena_deinit(&mem);

@@ -72,7 +72,7 @@ static bool read_some(struct bus_link *b, struct past *p, uint32_t source, size_
 
     bus_tap_ask(&p->tap, b->nats, wanted - p->n, /* waits_ms= */ 0, token);
     while (p->n < wanted) {
-        if (nats_next(b->nats, &f, kith_time_min(b->until_us, ask_now() + SILENT_US)))
+        if (nats_next(b->nats, &f, kith_time_min(b->until_us, clock_now_us() + SILENT_US)))
             return false;
         if (nats_token(b->nats, &f, &ends) && ends == token) /* some may have gone meanwhile */
             return nats_frame_status(&f) == NO_MORE || nats_frame_status(&f) == TOO_FEW;
@@ -91,7 +91,7 @@ static int open_again(struct bus_link *b, struct past *p)
 {
     struct bus_tap former = p->tap;
 
-    if (ask_now() >= b->until_us)
+    if (clock_now_us() >= b->until_us)
         return bus_failed(b, NATS_LATE);
     int status = bus_open_again(b);
 
@@ -109,7 +109,7 @@ static int read_ahead(struct bus_link *b, struct past *p, uint32_t source, uint6
     if (p->at < p->n || !wanted)
         return KITH_DONE;
     arena_reset(&p->mem);
-    b->until_us = ask_now() + ask_timeout_ms(b->k, BATCH_MS) * KITH_MS;
+    b->until_us = clock_now_us() + ask_timeout_ms(b->k, BATCH_MS) * KITH_MS;
     p->at = p->n = 0;
     while (!read_some(b, p, source, wanted, ++*token)) {
         if (open_again(b, p))
@@ -179,7 +179,7 @@ static int try_one(struct bus_link *b, const struct rule_spec *spec, int64_t fro
     if (status == KITH_DONE)
         status = run_past(&t, run, pasts, spec->from_n);
     if (status == KITH_DONE) {
-        rule_run_tick(run, ask_wall_ms());
+        rule_run_tick(run, clock_wall_us() / KITH_MS);
         status = t.status;
     }
     if (status == KITH_DONE)
@@ -196,7 +196,7 @@ int bus_rule_test(struct kith *k)
     struct arena mem = {0};
     struct bus_link b = {0};
     int64_t from_ms =
-        args_has(&k->args, FLAG_SINCE) ? ask_wall_ms() - k->args.number[FLAG_SINCE] : 0;
+        args_has(&k->args, FLAG_SINCE) ? clock_wall_us() / KITH_MS - k->args.number[FLAG_SINCE] : 0;
     int status =
         files_read_other(kith_word(k, 0), bus_rules_reader, &read, &mem, "nothing was tested");
 

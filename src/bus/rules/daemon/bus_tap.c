@@ -163,6 +163,13 @@ int bus_bucket_erase(struct bus_link *b, const char *bucket, const char *key, st
     }
 }
 
+int bus_rules_reader(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    struct bus_rules_read *r = ret;
+
+    return rule_file_read(&r->specs, &r->n, text, mem, errors);
+}
+
 int bus_rule_buckets(struct bus_link *b)
 {
     static const char *const names[] = {BUS_RULES, BUS_RULE_STATE, BUS_RULE_MARKS};

@@ -1,5 +1,5 @@
 /* Files of rules about messages. */
-#include "spec/rule_file.h"
+#include "bus/rule_file/rule_file.h"
 
 #include "test.h"
 
