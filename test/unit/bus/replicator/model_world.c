@@ -142,6 +142,8 @@ static void send_parcel(void *context, const struct carry_parcel *carried)
     assert_int_equal(bridge_parcel_decode(&p, carried->parcel, &mem, &err), 0);
     w->trace =
         hash64_pair(bytes_of(&w->trace, sizeof(w->trace)), carried->parcel) + (uint64_t)w->now_us;
+    if (!s->crashed && p.lane == PARCEL_LANE_STREAM && !p.home && p.seq > s->acknowledged)
+        s->acknowledged = p.seq;
     if (!s->crashed && ulid_equal(&carried->cluster, &s->other->id) && daemon_allows(s, &p, p.home))
         transmit(s->other, carried->parcel);
     arena_deinit(&mem);

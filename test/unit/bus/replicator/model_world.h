@@ -39,6 +39,7 @@ struct site {
     kith_time deadline_us;
     bool plan_requested, crashed;
     uint64_t timeouts;
+    uint64_t acknowledged; /* the highest position in its receipts for a stream */
     unsigned idle_reports;
     struct buf log;
 };

@@ -212,7 +212,8 @@ static void copy_is_a_prefix(struct run *r)
 {
     const struct model_stream *copy = model_bus_stream(&r->w.us.bus, "ORDERS@eu");
 
-    EXPECT(r, copy != NULL);
+    assert_non_null(copy);
+    EXPECT(r, r->w.us.acknowledged <= copy->messages_n);
     for (size_t i = 0; i < copy->messages_n; i++)
         EXPECT(r, copy->messages[i].number == i + 1);
 }
@@ -437,7 +438,10 @@ static void reused_sequence_numbers_are_not_taken_for_duplicates(void **state)
     model_bus_stream(&r->w.us.bus, "mail@eu")->info.last_seq =
         2; /* a server lost the end of its store */
     publish_numbers(r, &r->w.us, "mail@eu", 5);
-    world_run(&r->w, 2 * KITH_SEC);
+    r->w.partitioned = true; /* the batch is lost, and a query then reports the old position */
+    world_run(&r->w, KITH_SEC);
+    r->w.partitioned = false;
+    world_run(&r->w, 5 * KITH_SEC);
     assert_int_equal(count_in(&r->w.eu, "mail"), 10);
     mail_is_neither_lost_nor_duplicated(r);
     run_free(r);
