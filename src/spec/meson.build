@@ -51,10 +51,10 @@ kith_spec = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_network_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_graph_dep, kith_calendar_dep, kith_bus_rules_dep, kith_jsonschema_dep, fyaml],
+    dependencies: [kith_network_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_graph_dep, kith_calendar_dep, kith_jsonschema_dep, fyaml],
 )
 kith_spec_dep = declare_dependency(
     link_with: kith_spec,
     include_directories: kith_inc,
-    dependencies: [kith_network_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_graph_dep, kith_calendar_dep, kith_bus_rules_dep, kith_jsonschema_dep, fyaml],
+    dependencies: [kith_network_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_graph_dep, kith_calendar_dep, kith_jsonschema_dep, fyaml],
 )
