@@ -1,8 +1,10 @@
-# Unit tests: test/unit/FOLDER/test_MODULE.c becomes build/test/test-FOLDER-MODULE, in the suites `unit` and FOLDER.
+# Unit tests: the files test/unit/FOLDER/test_MODULE.c are linked into one program, which `build/test/unit-FOLDER MODULE`
+# runs, in the suites `unit` and FOLDER. The target test/test-FOLDER-MODULE builds a single one, on request.
 # A folder's meson.build only fills in variables:
 #     unit_modules = ['ulid', 'hlc']     one per test_MODULE.c; 'PART/MODULE' for PART/test_MODULE.c
 #     unit_deps = [...]                  beyond kith_FOLDER_dep and cmocka; optional
 #     unit_sources = files(...)          helpers linked into each of them; optional
+#     unit_alone = ['confine']           modules that replace a function of libc, and so share no program; optional
 #     unit_wraps = {'rank': ['hash64']}  functions of other folders whose calls a test counts (__wrap_hash64); optional
 # cmocka's results are read from exit codes: meson 1.0.1 counts its TAP skips as failures.
 test_inc = include_directories('support')
@@ -10,7 +12,7 @@ test_args = system_args + ['-DKITH_SOURCE_ROOT="@0@"'.format(meson.project_sourc
 test_env = environment()
 test_env.set('ASAN_OPTIONS', 'detect_leaks=1:abort_on_error=0')
 test_env.set('UBSAN_OPTIONS', 'print_stacktrace=1:halt_on_error=1')
-# There are hundreds, and gold takes little more than half of the time for each.
+# gold takes little more than half of the time for each.
 unit_linker = get_option('b_sanitize') == 'none' ? [] : cc.get_supported_link_arguments('-fuse-ld=gold')
 
 foreach folder : folders + ['cmd']
@@ -19,6 +21,7 @@ foreach folder : folders + ['cmd']
         unit_modules = []
         unit_deps = []
         unit_sources = []
+        unit_alone = []
         unit_wraps = {}
         subdir('unit' / folder)
         folder_dep = get_variable('kith_' + folder.underscorify() + '_dep', kith_base_dep)
@@ -35,32 +38,54 @@ foreach folder : folders + ['cmd']
                 build_by_default: not fuzz,
             )
         endif
+        deps = [folder_dep, kith_base_dep, cmocka] + unit_deps
+        together = []
+        objects = []
         foreach path : unit_modules
             module = fs.name(path)
-            source = 'unit' / folder / fs.parent(path) / 'test_@0@.c'.format(module)
-            wraps = []
-            foreach name : unit_wraps.get(module, [])
-                wraps += '-Wl,--wrap=' + name
+            name = '@0@-@1@'.format(label, module)
+            source = files('unit' / folder / fs.parent(path) / 'test_@0@.c'.format(module))
+            alone = module in unit_alone or module in unit_wraps
+            c_args = alone ? [] : ['-Dmain=unit_' + module, '-Wno-missing-prototypes']
+            link_args = alone ? [] : ['-Wl,--defsym=main=unit_' + module]
+            foreach wrapped : unit_wraps.get(module, [])
+                link_args += '-Wl,--wrap=' + wrapped
             endforeach
             exe = executable(
-                'test-@0@-@1@'.format(label, module),
+                'test-' + name,
                 source,
                 link_with: helpers,
                 include_directories: [kith_inc, test_inc, include_directories('unit' / folder)],
                 implicit_include_directories: false,
-                c_args: test_args,
-                link_args: wraps + unit_linker,
-                dependencies: [folder_dep, kith_base_dep, cmocka] + unit_deps,
+                c_args: test_args + c_args,
+                link_args: link_args + unit_linker,
+                dependencies: deps,
+                build_by_default: alone and not fuzz,
+            )
+            if alone
+                test(name, exe, suite: ['unit', label], env: test_env, timeout: 120)
+            else
+                together += module
+                objects += exe.extract_objects(source)
+            endif
+        endforeach
+        if together.length() > 0
+            exe = executable(
+                'unit-' + label,
+                'support/unit_main.c',
+                objects: objects,
+                link_with: helpers,
+                include_directories: [kith_inc, test_inc],
+                implicit_include_directories: false,
+                c_args: test_args + ['-DUNIT_MODULES=UNIT(@0@)'.format(') UNIT('.join(together))],
+                link_args: unit_linker,
+                dependencies: deps,
                 build_by_default: not fuzz,
             )
-            test(
-                '@0@-@1@'.format(label, module),
-                exe,
-                suite: ['unit', label],
-                env: test_env,
-                timeout: 120,
-            )
-        endforeach
+            foreach module : together
+                test('@0@-@1@'.format(label, module), exe, args: module, suite: ['unit', label], env: test_env, timeout: 120)
+            endforeach
+        endif
     endif
 endforeach
 

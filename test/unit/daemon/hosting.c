@@ -60,7 +60,7 @@ struct report *host_await(struct host *h, enum event_kind kind)
 }
 
 /* Processes are found by it, also by tests that run beside this one. */
-struct ulid instance_id(unsigned n)
+struct ulid hosted_id(unsigned n)
 {
     unsigned own = (unsigned)getpid();
     struct ulid u = {{1, (uint8_t)n, (uint8_t)(own >> 16), (uint8_t)(own >> 8), (uint8_t)own}};
@@ -74,7 +74,7 @@ void start_argv(struct host *h, unsigned n, const char *const *argv, uint32_t ar
         args[i] = bytes_str(argv[i]);
     struct bound_port port = {.name = bytes_str("http"), .port = 20001};
     struct effect e = {.kind = EFFECT_START};
-    e.start = (struct effect_start){.instance = instance_id(n),
+    e.start = (struct effect_start){.instance = hosted_id(n),
                                     .service = bytes_str("api"),
                                     .slot = bytes_str("0"),
                                     .argv = args,
@@ -105,14 +105,14 @@ pid_t start_script(struct host *h, unsigned n, const char *script)
 
 void send_signal(struct host *h, unsigned n, int signal)
 {
-    struct effect e = {.kind = EFFECT_SIGNAL, .signal = {instance_id(n), signal}};
+    struct effect e = {.kind = EFFECT_SIGNAL, .signal = {hosted_id(n), signal}};
     host_ask(h, &e);
 }
 
 int64_t await_exit(struct host *h, unsigned n)
 {
     struct report *r = host_await(h, EVENT_EXITED);
-    struct ulid id = instance_id(n);
+    struct ulid id = hosted_id(n);
     assert_true(ulid_equal(&r->event.exited.instance, &id));
     int64_t status = r->event.exited.exit_status;
     report_free(r);
@@ -122,7 +122,7 @@ int64_t await_exit(struct host *h, unsigned n)
 struct report *read_output(struct host *h, unsigned n)
 {
     return log_actor_answer(h->data,
-                            &(struct effect_read_log){.request = 5, .instance = instance_id(n)});
+                            &(struct effect_read_log){.request = 5, .instance = hosted_id(n)});
 }
 
 bool has_output(struct host *h, unsigned n, const char *text)
@@ -175,7 +175,7 @@ void await_gone(pid_t pid)
 pid_t runner_of(struct host *h, unsigned n)
 {
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
-    struct ulid id = instance_id(n);
+    struct ulid id = hosted_id(n);
     struct run_state state;
     rundir_path(run, h->data, "run", NULL);
     rundir_path(dir, run, ulid_text(&id).s, NULL);

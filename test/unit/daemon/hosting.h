@@ -27,7 +27,7 @@ void host_ask(struct host *h, const struct effect *e);
 struct report *host_await(struct host *h, enum event_kind kind);
 
 /* Instances are numbered by the test. */
-struct ulid instance_id(unsigned n);
+struct ulid hosted_id(unsigned n);
 void start_argv(struct host *h, unsigned n, const char *const *argv, uint32_t argv_n);
 pid_t start_script(struct host *h, unsigned n, const char *script); /* for sh; its pid */
 void send_signal(struct host *h, unsigned n, int signal);

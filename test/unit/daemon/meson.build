@@ -44,3 +44,4 @@ unit_modules = [
 ]
 unit_sources = files('hosting.c', 'rig.c', 'stored_output.c')
 unit_deps = [declare_dependency(compile_args: '-DKITH_RUN="@0@"'.format(exe_kith_run.full_path()))]
+unit_alone = ['shell_host']

@@ -12,3 +12,4 @@ unit_modules = [
 ]
 unit_sources = files('../daemon/hosting.c', '../daemon/rig.c')
 unit_deps = [kith_daemon_dep, declare_dependency(compile_args: '-DKITH_RUN="@0@"'.format(exe_kith_run.full_path()))]
+unit_alone = ['confine']

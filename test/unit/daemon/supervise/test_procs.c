@@ -28,7 +28,7 @@ static void a_process_tells_its_exit_status_and_its_output_stays(void **state)
     await_output(&h, 1, "hello\n");
     await_output(&h, 1, "there\n"); /* another pipe, so in any order */
     await_output(&h, 1, "/data/api/0\n");
-    struct effect clean = {.kind = EFFECT_CLEAN, .clean = instance_id(1)};
+    struct effect clean = {.kind = EFFECT_CLEAN, .clean = hosted_id(1)};
     host_ask(&h, &clean);
     await_output(&h, 1, "hello\n");
     await_output(&h, 1, "there\n");
@@ -89,7 +89,7 @@ static void what_a_host_cannot_write_is_told_as_its_own_trouble(void **state)
     (void)state;
     struct host h;
     char run[RUNDIR_PATH_MAX];
-    struct ulid second = instance_id(2);
+    struct ulid second = hosted_id(2);
     host_init(&h);
     block(h.data, "data");
     cannot_be_started_here(&h, 1); /* as kith-run says */
@@ -215,7 +215,7 @@ static void a_restarted_kithd_learns_how_processes_ended_meanwhile(void **state)
     assert_int_equal(h.found.count, 1);
     assert_false(h.found.items[0].running);
     assert_int_equal(h.found.items[0].exit_status, 9);
-    struct effect clean = {.kind = EFFECT_CLEAN, .clean = instance_id(1)};
+    struct effect clean = {.kind = EFFECT_CLEAN, .clean = hosted_id(1)};
     host_ask(&h, &clean);
     host_close(&h);
     host_open(&h);
@@ -231,7 +231,7 @@ static void a_recycled_pid_is_not_adopted_and_not_harmed(void **state)
     start_script(&h, 1, "sleep 1000");
     pid_t runner = runner_of(&h, 1);
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
-    struct ulid id = instance_id(1);
+    struct ulid id = hosted_id(1);
     rundir_path(run, h.data, "run", NULL);
     rundir_path(dir, run, ulid_text(&id).s, NULL);
     struct run_state s;
@@ -258,7 +258,7 @@ static void there_is_output_as_soon_as_it_is_said_to_run(void **state)
     (void)state;
     struct host h;
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
-    struct ulid id = instance_id(1);
+    struct ulid id = hosted_id(1);
     struct outlog_reader reader;
     host_init(&h);
     start_script(&h, 1, "sleep 0.3");

@@ -15,7 +15,7 @@ static struct file_spec file(const char *path, const char *text)
 
 static void renew(struct host *h, unsigned n, const struct file_spec *files, uint32_t files_n)
 {
-    struct effect e = {.kind = EFFECT_FILES, .files = {instance_id(n), files, files_n}};
+    struct effect e = {.kind = EFFECT_FILES, .files = {hosted_id(n), files, files_n}};
     host_ask(h, &e);
 }
 
