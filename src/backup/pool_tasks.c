@@ -1,16 +1,41 @@
 #include "backup/pool_tasks.h"
 
-#include "backup/pool_claim.h"
 #include "backup/pool_convert.h"
+#include "backup/pool_set.h"
 #include "backup/pool_transfer.h"
 #include "base/volume_names.h"
 #include "daemon/lineage.h"
+#include "os/file.h"
 #include "runtime/pool_layout.h"
 #include "runtime/storage_layout.h"
 
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
+
+/* ---- claims ---- */
+
+/* Gives a data directory the lineage that it has as a volume (control/storage/directory_volumes.h). */
+
+/* Creates the directory if it is missing. What is there is adopted, or kept aside if the order says `empty`. */
+static bool pool_claim_directory(struct pool_set *s)
+{
+    struct backup_job *job = s->job;
+    const struct ulid *id = &s->order->volume;
+    const char *place = pool_set_place(s, id, /* suffix= */ NULL);
+    struct lineage_found found;
+
+    pool_layout_unlink(place); /* it leads to a former volume, whose data stay in the pool */
+    buf_reset(&job->why);
+    if (s->order->empty ? lineage_begin(place, &(struct lineage_want){.instance = *id, .data = *id},
+                                        &found, &job->why) != 0
+                        : lineage_adopt(place, id, &job->why) != 0)
+        return false;
+    return backup_job_mkdir(job, place) &&
+           (file_sync_directory_of(place) == 0 || backup_job_fail(job, "cannot sync %s", place));
+}
+
+/* ---- tasks ---- */
 
 static bool grow(struct pool_set *s)
 {

@@ -82,7 +82,6 @@ kith_daemon_sources = files(
     'supervise/procs.c',
     'supervise/procs_find.c',
     'supervise/procs_directory.c',
-    'supervise/procs_questions.c',
     'supervise/shell_adopt.c',
     'supervise/sizes.c',
     'telemetry/metrics_task.c',

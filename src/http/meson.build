@@ -35,7 +35,6 @@ kith_http_sources = files(
     '../api/model/event_list.c',
     '../api/model/fingerprint.c',
     '../api/model/key_cache.c',
-    '../api/model/member_same.c',
 )
 kith_http_deps = [
     kith_auth_dep, kith_base_dep, kith_client_dep, kith_daemon_dep, kith_flags_dep, kith_oidc_dep, kith_os_dep, kith_pki_dep,

@@ -12,7 +12,8 @@
 
 #include "auth/authority.h"
 #include "base/mem.h"
-#include "peer/peer_crossing.h"
+#include "control/control.h"
+#include "gossip/gossip.h"
 #include "peer/stream_gate.h"
 #include "state/loads.h"
 
@@ -22,6 +23,32 @@
 /* Rows that parts write in answer to rows settle in a few rounds; more means two parts undo each
  * other. */
 #define SETTLE_ROUNDS_MAX 64
+
+/* ---- messages that cross a bridge ---- */
+
+/* Topics that cross bridges: connects gossip, which has the messages, to control, which has the bridges. */
+
+/* Once all rows of the step have settled. */
+static void peer_cross(struct gossip *g, struct control *c, struct turn *t)
+{
+    const struct topic_message *message, *heard;
+    const struct bytes *patterns = NULL;
+    struct arena mem = {0};
+    struct bytes cluster;
+    uint32_t n = control_listens(c, &patterns, &mem);
+
+    gossip_listen(g, t, patterns, n);
+    n = gossip_heard(g, &heard);
+    if (n) {
+        control_topics(c, t, heard, n);
+        gossip_forget_heard(g);
+    }
+    while (control_take_topic(c, &message, &cluster))
+        gossip_topic(g, t, message, cluster);
+    arena_deinit(&mem);
+}
+
+/* ---- the peer ---- */
 
 struct peer *peer_new(struct contents *shared)
 {

@@ -5,10 +5,11 @@
 #include "base/tree.h"
 #include "control/kv/paxos/acceptor.h"
 #include "gossip/membership/rejoin.h"
-#include "sim/healthy.h"
 #include "sim/sim_view.h"
 #include "sim/site.h"
+#include "state/members.h"
 #include "state/merge.h"
+#include "state/state.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -32,6 +33,68 @@ struct seen {
     bool spread;       /* another host has it, or had it */
     struct seen *next; /* in the origin's list of those that are not on disk yet */
 };
+
+/* ---- health ---- */
+
+/* When a host last saw each service healthy. An instance that starts on that host may rely on this for a while. */
+
+/* Between the decision to start and the start lie a claim and a store. While a disk is full or slow the start
+ * waits for it, however long; then the time counts from when it began to wait. */
+#define HEALTHY_LATELY (10 * KITH_SEC)
+
+struct healthy {
+    struct ulid service;
+    kith_time at_us; /* the last time seen so */
+    bool still;
+};
+
+struct healthy_log { /* a zeroed one is valid and empty */
+    struct healthy *items;
+    size_t count;
+};
+
+static struct healthy *healthy_of(struct healthy_log *w, const struct ulid *service)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        if (ulid_equal(&w->items[i].service, service))
+            return &w->items[i];
+    }
+    w->items = mem_grow(w->items, w->count + 1, sizeof(*w->items));
+    w->items[w->count] = (struct healthy){.service = *service};
+    return &w->items[w->count++];
+}
+
+/* What was healthy when this was last called was so until now. */
+static void healthy_note(struct healthy_log *w, const struct ulid *node, const struct state *state,
+                         const struct members *members, kith_time now_us)
+{
+    struct arena mem = {0};
+    struct ulid *list;
+    size_t n = sim_view_healthy(state, members, node, &list, &mem);
+    for (size_t i = 0; i < w->count; i++) {
+        if (w->items[i].still)
+            w->items[i].at_us = now_us;
+        w->items[i].still = false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct healthy *h = healthy_of(w, &list[i]);
+        h->at_us = now_us;
+        h->still = true;
+    }
+    arena_deinit(&mem);
+}
+
+/* No longer than HEALTHY_LATELY before. */
+static bool healthy_lately(const struct healthy_log *w, const struct ulid *service, kith_time at_us)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        if (ulid_equal(&w->items[i].service, service))
+            return at_us - w->items[i].at_us <= HEALTHY_LATELY;
+    }
+    return false;
+}
+
+/* ---- checks ---- */
 
 static int version_compare(const struct version *a, const struct version *b)
 {

@@ -1,9 +1,10 @@
 #include "sim/plan.h"
 
 #include "base/mem.h"
-#include "sim/shapes.h"
 #include "sim/sim_leases.h"
 
+#include <stdbool.h>
+#include <stdint.h>
 #include <string.h>
 
 #define SERVICES_THERE (20 * KITH_SEC)
@@ -15,6 +16,54 @@ struct plan {
     uint32_t weights_sum;
     kith_time gap_us; /* mean */
 };
+
+/* ---- shapes ---- */
+
+/*
+ * Shapes of network partitions: which hosts can no longer reach which. The seventh shape, a one-way partition, is a
+ * separate fault.
+ */
+
+enum shape {
+    SHAPE_TWO,    /* two parts */
+    SHAPE_ONE,    /* one host alone */
+    SHAPE_THREE,  /* three parts */
+    SHAPE_BRIDGE, /* two parts, and one host that both hear */
+    SHAPE_RING,   /* each hears only the one before and the one after it */
+    SHAPE_LINK,   /* two hosts do not hear each other */
+    SHAPES,
+};
+
+/* Of `n` hosts, with `from` drawn, and `to` for the shapes that need two: whether i hears j no more. */
+static bool shape_cuts(enum shape shape, uint32_t n, uint32_t from, uint32_t to, uint32_t i,
+                       uint32_t j)
+{
+    uint32_t a = (i + n - from % n) % n,
+             b = (j + n - from % n) % n; /* as if `from` were the first */
+    uint32_t size = (to + n - from % n) % n;
+
+    if (a == b)
+        return false;
+    switch (shape) {
+    case SHAPE_TWO:
+        return (a < size) != (b < size);
+    case SHAPE_ONE:
+        return a == 0 || b == 0;
+    case SHAPE_THREE:
+        return a % 3 != b % 3;
+    case SHAPE_BRIDGE:
+        return a != 0 && b != 0 && (a <= n / 2) != (b <= n / 2);
+    case SHAPE_RING:
+        return (a + 1) % n != b && (b + 1) % n != a;
+    case SHAPE_LINK:
+        return (a == 0 && b == size) || (b == 0 && a == size);
+    case SHAPES:
+        break;
+    }
+    return false;
+}
+
+/* ---- plans ---- */
 
 /* Half of the kinds are left out, each time other ones. Lost writes come with power cuts; ways are several,
  * and hosts forgotten, in scenarios only. */

@@ -13,7 +13,6 @@ kith_state = static_library(
         'journal.c',
         'loads.c',
         'marks.c',
-        'member_uri.c',
         'members.c',
         'merge.c',
         'owners.c',

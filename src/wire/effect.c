@@ -6,6 +6,8 @@
 #include "wire/print.h"
 
 #include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 /* ---- lists ---- */
@@ -109,4 +111,89 @@ void effect_encode(struct buf *out, const struct effect *effect)
     for (int shift = 56; shift >= 0; shift -= 8)
         buf_byte(out, (uint8_t)(effect->wait >> shift));
     wire_write(out, effect_kinds[effect->kind].table, &effect->send);
+}
+
+/* ---- the list as a whole ---- */
+
+void effects_deinit(struct effects *e)
+{
+    mem_free(e->items);
+    arena_deinit(&e->mem);
+    *e = (struct effects){0};
+}
+
+void effects_reset(struct effects *e)
+{
+    e->count = 0;
+    e->wait = 0;
+    arena_reset(&e->mem);
+}
+
+void effects_swap(struct effects *a, struct effects *b)
+{
+    struct effects former = *a;
+
+    *a = *b;
+    *b = former;
+}
+
+void effects_move(struct effects *e, struct effects *from)
+{
+    if (e->count + from->count > e->cap) {
+        e->cap = 2 * (e->count + from->count);
+        e->items = mem_grow(e->items, e->cap, sizeof(*e->items));
+    }
+    for (size_t i = 0; i < from->count; i++)
+        e->items[e->count++] = from->items[i];
+    arena_adopt(&e->mem, &from->mem);
+    from->count = 0;
+}
+
+uint64_t effects_wait(struct effects *e, uint64_t token)
+{
+    uint64_t former = e->wait;
+
+    e->wait = token;
+    return former;
+}
+
+/* ---- common effects ---- */
+
+static void add(struct effects *e, struct effect effect)
+{
+    effect.wait = e->wait;
+    effects_add(e, &effect);
+}
+
+void effect_send(struct effects *e, struct bytes uri, enum wire_lane lane, struct bytes frame)
+{
+    add(e,
+        (struct effect){.kind = EFFECT_SEND, .send = {.uri = uri, .lane = lane, .frame = frame}});
+}
+
+void effect_reply(struct effects *e, uint64_t route, struct bytes frame)
+{
+    add(e, (struct effect){.kind = EFFECT_REPLY, .reply = {route, frame}});
+}
+
+void effect_publish(struct effects *e, struct bytes frame)
+{
+    add(e, (struct effect){.kind = EFFECT_PUBLISH, .publish = frame});
+}
+
+void effect_subscribe(struct effects *e, struct bytes uri, bool on)
+{
+    add(e, (struct effect){.kind = EFFECT_SUBSCRIBE, .subscribe = {uri, on}});
+}
+
+void effect_log(struct effects *e, enum log_level level, const char *format, ...)
+{
+    char text[512]; /* a longer line is cut */
+    va_list args;
+
+    va_start(args, format);
+    int len = vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    assert(len >= 0);
+    add(e, (struct effect){.kind = EFFECT_LOG, .log = {level, bytes_str(text)}});
 }

@@ -7,8 +7,6 @@ kith_wire = static_library(
         'codec.c',
         'config_rules.c', 'container_rules.c',
         'effect.c',
-        'effect_list.c',
-        'effect_make.c',
         'effect_table.c',
         'event.c',
         'frame.c',

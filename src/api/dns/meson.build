@@ -16,7 +16,6 @@ kith_api_dns_sources = files(
     'udp.c',
     'upstream.c',
     'zone.c',
-    'zone_name.c',
 )
 kith_api_dns_deps = [
     kith_base_dep, kith_client_dep, kith_daemon_dep, kith_os_dep, kith_query_dep, kith_store_dep, kith_wire_dep,

@@ -1,10 +1,11 @@
 #include "api/dns/zone.h"
-#include "api/dns/zone_name.h"
 
 #include "api/dns/prepared.h"
+#include "api/dns/query_name.h"
 #include "api/dns/records.h"
 #include "base/buf.h"
 #include "base/mem.h"
+#include "store/lookup_map.h"
 #include "store/lookup_read.h"
 #include "wire/shown.h"
 
@@ -36,6 +37,40 @@ struct found { /* one endpoint, copied */
     int family;
     uint8_t addr[sizeof(struct in6_addr)];
 };
+
+/* ---- the name of the zone ---- */
+
+/* The name of a queried service in the lookup file: NAME, or NAME@CLUSTER for a service of another cluster. */
+
+#define ZONE_NAME_SPACE "default"
+#define ZONE_NAME_MAX   (2 * DNS_LABEL_MAX + 1)
+
+/* Borrows the question, and `room`. */
+static struct lookup_name zone_name(const struct query_name *asked, char room[ZONE_NAME_MAX])
+{
+    struct query_name_text name = asked->name;
+
+    if (asked->cluster.len) {
+        memcpy(room, name.text, name.len);
+        room[name.len] = '@';
+        memcpy(room + name.len + 1, asked->cluster.text, asked->cluster.len);
+        name = (struct query_name_text){room, name.len + 1 + asked->cluster.len};
+    }
+    return lookup_name(ZONE_NAME_SPACE, strlen(ZONE_NAME_SPACE), name.text, name.len);
+}
+
+/* The cluster that is asked for is joined: it is there by its name alone (control/endpoints/remotes.h). */
+static bool zone_name_has_cluster(const struct lookup_map *map, const struct query_name *asked)
+{
+    struct query_name bare = {.name = {"", 0}, .cluster = asked->cluster};
+    char room[ZONE_NAME_MAX];
+    struct lookup_name name = zone_name(&bare, room);
+    struct lookup_row_ref row;
+
+    return lookup_find(map, &name, &row) == 0 && !row.gone;
+}
+
+/* ---- the zone ---- */
 
 static bool is_wanted(const struct query_name *asked, const struct lookup_row_ref *row,
                       const struct lookup_endpoint_ref *e)

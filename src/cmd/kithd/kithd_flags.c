@@ -1,8 +1,9 @@
 #include "cmd/kithd/kithd_flags.h"
+#include "base/arena.h"
 #include "base/default_ports.h"
 #include "base/nearest.h"
 #include "cmd/kithd/kithd_given.h"
-#include "cmd/kithd/kithd_tags.h"
+#include "control/bus/bus_service.h"
 #include "daemon/net/server_sockets.h"
 #include "daemon/transfer/stream_actor.h"
 #include "network/network_range.h"
@@ -79,6 +80,55 @@ static const struct flag last[] = {
 
 #define TABLE_COUNT (sizeof table / sizeof *table)
 #define LAST_COUNT  (sizeof last / sizeof *last)
+
+/* ---- tags ---- */
+
+/* The tags that this host advertises. They also state whether it may run the message bus
+ * (control/bus/bus_service.h), and which protocols it enables for the bus. */
+
+/* "mqtt,websocket" */
+static struct bytes join_doors(const struct config *c, struct arena *mem, struct buf *why)
+{
+    struct buf text = {0};
+
+    for (uint32_t i = 0; i < c->doors_n; i++) {
+        if (!bus_listener_named(c->doors[i]))
+            buf_printf(why,
+                       "messages: unknown protocol " BYTES_FMT "; expected [mqtt, websocket]\n",
+                       BYTES_ARG(c->doors[i]));
+        buf_printf(&text, "%s" BYTES_FMT, i ? "," : "", BYTES_ARG(c->doors[i]));
+    }
+    struct bytes ret = arena_bytes(mem, buf_bytes(&text));
+
+    buf_deinit(&text);
+    return ret;
+}
+
+/* 0, or appends to `why` what is wrong. */
+static int kithd_tags_read(struct flags *f, const struct config *c, struct arena *mem,
+                           struct buf *why)
+{
+    struct pair *tags = arena_array(mem, c->tags_n + 2, sizeof(*tags));
+
+    for (uint32_t i = 0; i < c->tags_n; i++)
+        tags[i] = c->tags[i];
+    f->tags = tags;
+    f->tags_n = c->tags_n;
+    if (!c->messages)
+        return 0;
+    tags[f->tags_n++] = (struct pair){bytes_str(BUS_TAG), bytes_str("on")};
+    if (c->doors_n)
+        tags[f->tags_n++] = (struct pair){bytes_str(BUS_LISTENERS_TAG), join_doors(c, mem, why)};
+    if (c->insecure)
+        buf_str(why, "--messages cannot be used with --insecure: the bus derives its keys from the "
+                     "cluster's; create them with `kith cluster init` and `kith token new`\n");
+    else if (f->tags_n > CONFIG_MAX_TAGS)
+        buf_printf(why, "--messages uses one tag, so at most %d other tags are allowed\n",
+                   CONFIG_MAX_TAGS - 1);
+    return why->len > 0;
+}
+
+/* ---- flags ---- */
 
 size_t flags_count(void)
 {

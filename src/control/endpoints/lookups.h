@@ -36,7 +36,7 @@ struct lookups {                   /* a zeroed one is valid and off */
     bool ingress;      /* this host listens for requests from outside */
     bool mesh_used;    /* see host/mesh_use.h */
     kith_time mesh_us; /* when it was last */
-    bool mesh_open;    /* everybody may still call some service: see allowing.h */
+    bool mesh_open;    /* everybody may still call some service: see lookups_mesh.c */
     bool flood;        /* and then there was more to tell than a batch */
     kith_time after_us;
 };

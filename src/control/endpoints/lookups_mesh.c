@@ -1,11 +1,55 @@
 #include "control/endpoints/lookups_mesh.h"
 
+#include "control/catalog/catalog.h"
+#include "control/catalog/service_status.h"
+#include "control/catalog/values.h"
 #include "control/common/context.h"
-#include "control/endpoints/allowing.h"
 #include "control/endpoints/endpoint_set.h"
 #include "control/endpoints/mesh_canaries.h"
 #include "control/endpoints/relayed.h"
 #include "wire/ingress_names.h"
+
+/* ---- allowed callers ---- */
+
+/*
+ * Applies `allow:` without an outage. A permitted caller is identified by its own address, which it gets when it
+ * starts. So when a list of callers takes effect, all callers stay permitted until the listed ones have restarted with
+ * their addresses.
+ */
+
+static bool is_behind(const struct catalog *c, const struct service *caller)
+{
+    const struct service_spec *spec = service_spec(c, caller);
+    struct instance *i;
+    bool behind = false;
+
+    if (!spec || spec->on_change == ON_CHANGE_IGNORE || !spec_uses(spec, "mesh"))
+        return false;
+    uint64_t values = values_hash(c, spec);
+
+    INSTANCES_FOREACH (i, service_instances(caller)) {
+        struct arena mem = {0};
+
+        behind = behind || (instance_runs(c, i) && instance_says(i, &mem)->values_hash != values);
+        arena_deinit(&mem);
+    }
+    return behind;
+}
+
+/* Some instance of a caller that may runs with what held before, and is going to restart. */
+static bool allowing_waits(const struct catalog *c, const struct service_spec *spec)
+{
+    bool waits = false;
+
+    for (uint32_t i = 0; i < spec->mesh.allow_n && !waits; i++) {
+        const struct service *caller = catalog_find(c, spec->mesh.allow[i]);
+
+        waits = caller && is_behind(c, caller);
+    }
+    return waits;
+}
+
+/* ---- lookups ---- */
 
 static void drop_lost_names(struct mesh_spec *spec, const struct catalog *c,
                             const struct service *s, struct arena *mem)

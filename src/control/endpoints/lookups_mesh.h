@@ -10,7 +10,7 @@ struct catalog;
 void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const struct turn *t,
                        struct effect_lookup *e, struct arena *mem);
 
-/* Once a second: whether services that everybody may still call (allowing.h) can be closed. */
+/* Once a second: whether services that everybody may still call can be closed. */
 void lookups_close_mesh(struct lookups *l, const struct catalog *c);
 
 #endif

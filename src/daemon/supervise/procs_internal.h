@@ -49,9 +49,6 @@ struct procs {
 
 struct instance *procs_instance(struct procs *p, const struct ulid *id); /* NULL: it does not run */
 
-/* Which of the ports are taken (procs_questions.c). */
-void procs_claim(struct procs *p, const struct effect_claim *e);
-
 /* What an instance is to find in its files by now may be what it has. */
 void procs_renew_files(struct procs *p, const struct effect_files *e);
 /* Writes the file `source`, unless it is up to date. True: it has changed. */

@@ -1,6 +1,5 @@
 #include "gossip/broadcast/broadcast_tree.h"
-
-#include "gossip/broadcast/root_choice.h"
+#include "gossip/common/core.h"
 
 /* How long a new round waits for the parent's word when it came another way. */
 #define PARENT_GRACE (2 * KITH_SEC)
@@ -14,6 +13,50 @@
 #define DISTANCE_MAX ((uint64_t)KITH_MIN)
 /* A root's member row may be so many incarnations late. */
 #define INCARNATIONS_AHEAD 1024
+
+/* ---- the choice of a root ---- */
+
+/*
+ * Finds a better root for the tree (broadcast_tree.h): a member that is nearer to the others. The members that probe
+ * this peer or are probed by it serve as a sample, since the rings are random. Probes carry their coordinates
+ * (coordinates.h), so no request is needed. Each is rated by its mean distance to the rest of the sample, and one that
+ * is a quarter better than this peer is chosen.
+ */
+
+/* Of fewer places a mean says nothing. */
+#define PEERS_MIN 6
+
+static uint64_t mean_us(const struct coord *place, const struct coordinates_peer *peers, size_t n)
+{
+    uint64_t sum_us = 0;
+    for (size_t i = 0; i < n; i++)
+        sum_us += vivaldi_rtt_us(place, &peers[i].place);
+    return sum_us / n;
+}
+
+/* False: none of them is, or too few places are known yet. */
+static bool root_choice_better(const struct core *core, struct turn *t, struct ulid *ret)
+{
+    struct coordinates_peer peers[COORDINATES_PEERS_MAX];
+    size_t n = coordinates_peers(core->atlas, peers);
+    struct coord own = coordinates_place(core->atlas, t->state, &core->self);
+    if (n < PEERS_MIN || !vivaldi_is_known(&own))
+        return false;
+    uint64_t own_us = mean_us(&own, peers, n), best_us = own_us - own_us / 4;
+    bool found = false;
+    for (size_t i = 0; i < n; i++) {
+        /* To itself the way is no way: as many others count as for this peer. */
+        uint64_t us = mean_us(&peers[i].place, peers, n) * n / (n - 1);
+        if (us >= best_us || !core_alive(core, &peers[i].id))
+            continue;
+        best_us = us;
+        *ret = peers[i].id;
+        found = true;
+    }
+    return found;
+}
+
+/* ---- the tree ---- */
 
 void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
                          const struct neighbours *links)

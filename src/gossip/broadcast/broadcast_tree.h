@@ -17,7 +17,7 @@
  * payloads, but no distances.
  *
  * At first, and when the root is lost, the root is the live member with the lowest id. A central root gives short
- * paths, so a root searches for a member that is nearer to the others (root_choice.h) and names it as its heir in a
+ * paths, so a root searches for a member that is nearer to the others and names it as its heir in a
  * beacon. The heir starts rounds with the next term. Of two roots the one with the higher term wins, and with equal
  * terms the one with the lower id.
  *
