@@ -54,7 +54,7 @@ def mistakes():
             (["stop", "api", "--all"], "services to stop, or stop the whole cluster with --all"),
             (["stop", "api", "--keep-daemons"], "requires --all"),
             (["commands", "abc"], "not a command id"),
-            (["logs", "api", "-o", "json"], "-o is not supported"),
+            (["logs", "api", "-o", "yaml"], "as text or with -o json"),
             (["register", "db", "10.0.0.7"], "expected ADDR:PORT"),
             (["service", "x" * 70], "service")):
         expect(" ".join(args), 2, words, kith(*args))
