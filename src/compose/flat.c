@@ -3,7 +3,7 @@
 #include "base/stack_names.h"
 #include "compose/key_table.h"
 #include "compose/translation.h"
-#include "spec/service_keys.h"
+#include "spec/keys/service_keys.h"
 #include "spec/signals.h"
 
 #include <ctype.h>

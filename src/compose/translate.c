@@ -2,7 +2,7 @@
 
 #include "base/stack_names.h"
 #include "compose/key_table.h"
-#include "spec/service_keys.h"
+#include "spec/keys/service_keys.h"
 #include "wire/container_rules.h"
 #include "wire/image_reference.h"
 

@@ -1,8 +1,8 @@
 /* x-kith: keys of a service file within a Compose service. src/spec reads them, as if they stood in such a file. */
 #include "compose/translation.h"
 
+#include "spec/keys/service_keys.h"
 #include "spec/service_check.h"
-#include "spec/service_keys.h"
 
 #include <string.h>
 

@@ -8,6 +8,7 @@ kith_os_sources = files(
     'listen.c',
     'log.c',
     'logfmt.c',
+    'own_addr.c',
     'procfs.c',
     'resolve.c',
     'spawn.c',

@@ -2,10 +2,10 @@
 
 #include "base/name_index.h"
 #include "graph/cycles.h"
-#include "spec/edge_keys.h"
+#include "spec/keys/edge_keys.h"
+#include "spec/keys/service_keys.h"
+#include "spec/keys/stack_keys.h"
 #include "spec/service_check.h"
-#include "spec/service_keys.h"
-#include "spec/stack_keys.h"
 
 /* The services of a file while it is checked as a whole. */
 struct file {

@@ -21,6 +21,7 @@ kith_view = static_library(
         'job_fields.c',
         'metric_families.c',
         'port_fields.c',
+        'roff.c',
     'snapshot_fields.c',
     'volume_fields.c',
         'reply_fields.c',

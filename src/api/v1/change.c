@@ -1,7 +1,7 @@
 /* Kith's own API: what changes something. Each is the message that `kith` sends, and the peer asks who may. */
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "spec/function_keys.h"
+#include "spec/keys/function_keys.h"
 #include "spec/service_file.h"
 #include "wire/gen/bridge.h"
 

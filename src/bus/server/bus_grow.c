@@ -16,7 +16,7 @@
 #include "base/subject.h"
 #include "bus/rules/daemon/bus_rule.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/wait.h"
+#include "cmd/kith/deploy/wait.h"
 #include "control/bus/bus_service.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/spec_diff.h"

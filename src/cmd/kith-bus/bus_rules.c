@@ -3,7 +3,7 @@
 #include "bus/rules/daemon/bus_rule.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/files.h"
+#include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
 
 #include <inttypes.h>

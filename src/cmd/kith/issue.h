@@ -1,6 +1,6 @@
 #ifndef KITH_CMD_KITH_ISSUE_H
 #define KITH_CMD_KITH_ISSUE_H
-/* What `kith setup` and `kith cluster rotate` share with the commands that create keys and tokens (cmd/kith/keys.c). */
+/* What `kith setup` and `kith cluster rotate` share with the commands that create keys and tokens. */
 #include "cmd/kith/operator_dir.h"
 #include "pki/token.h"
 

@@ -1,11 +1,11 @@
 /* The verbs about jobs: jobs and run. */
 #include "cmd/kith/ask.h"
+#include "cmd/kith/deploy/files.h"
+#include "cmd/kith/deploy/upload.h"
 #include "cmd/kith/exec.h"
-#include "cmd/kith/files.h"
-#include "cmd/kith/log_feed.h"
-#include "cmd/kith/logs.h"
+#include "cmd/kith/observe/log_feed.h"
+#include "cmd/kith/observe/logs.h"
 #include "cmd/kith/one_off.h"
-#include "cmd/kith/upload.h"
 #include "view/job_fields.h"
 #include "view/view_logs.h"
 

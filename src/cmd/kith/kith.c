@@ -4,10 +4,10 @@
 #include "cmd/kith/kith.h"
 
 #include "cmd/kith/connect.h"
+#include "cmd/kith/deploy/upload.h"
 #include "cmd/kith/help.h"
 #include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
-#include "cmd/kith/upload.h"
 #include "pki/keys.h"
 
 #include <errno.h>

@@ -28,7 +28,7 @@ struct kith {
     struct kith_context context; /* its name is NULL if there is none */
     const char *token;           /* to ask with; NULL: as cmd/kith/login/login.h says */
     bool has_changed;            /* a host has accepted a command of this process */
-    struct upload *uploads;      /* cmd/kith/upload.h */
+    struct upload *uploads;      /* cmd/kith/deploy/upload.h */
     struct buf out;              /* what kith_print() writes */
     struct arena mem;            /* of answers; a loop resets it between requests */
 };

@@ -3,7 +3,7 @@
 #include "base/stack_names.h"
 #include "cmd/kith/ask.h"
 #include "compose/translate.h"
-#include "spec/service_keys.h"
+#include "spec/keys/service_keys.h"
 
 static void set_command(const struct kith *k, const struct service_spec *of,
                         struct service_spec *spec, struct arena *mem)

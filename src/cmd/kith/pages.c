@@ -3,8 +3,8 @@
 #include "cmd/kith/aliases.h"
 #include "cmd/kith/groups.h"
 #include "cmd/kith/help.h"
-#include "cmd/kith/roff.h"
 #include "cmd/kith/service_schema.h"
+#include "view/roff.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "cmd/kith/service_schema.h"
 
-#include "spec/service_keys.h"
+#include "spec/keys/service_keys.h"
 
 #include <inttypes.h>
 #include <jansson.h>

@@ -2,7 +2,7 @@
 
 #include "base/volume_names.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/stacks.h"
+#include "cmd/kith/deploy/stacks.h"
 #include "wire/gen/volume.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The verbs that only look. */
 #include "cmd/kith/ask.h"
-#include "cmd/kith/files.h"
+#include "cmd/kith/deploy/files.h"
 
 #include <stdlib.h>
 #include <string.h>

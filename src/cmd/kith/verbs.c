@@ -1,7 +1,7 @@
 /* The verbs about services and hosts, with what each takes, and the list of all verbs. */
 #include "cmd/kith/verbs.h"
+#include "cmd/kith/hosts/setup.h"
 #include "cmd/kith/pages.h"
-#include "cmd/kith/setup.h"
 
 #include <string.h>
 

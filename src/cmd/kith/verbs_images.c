@@ -1,7 +1,7 @@
 /* `kith images` and `kith images login`. */
 #include "base/label.h"
+#include "cmd/kith/access/secrets.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/secrets.h"
 #include "cmd/kith/verbs.h"
 #include "wire/gen/image.h"
 #include "wire/registry_login.h"

@@ -1,6 +1,6 @@
 /* The subcommands for stacks and Compose files. */
-#include "cmd/kith/compose.h"
-#include "cmd/kith/stacks.h"
+#include "cmd/kith/deploy/compose.h"
+#include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/verbs.h"
 
 static const struct verb verbs[] = {

@@ -1,5 +1,5 @@
 /* The verbs about whom a cluster trusts: bridges, roles, tokens and keys. */
-#include "cmd/kith/audit.h"
+#include "cmd/kith/access/audit.h"
 #include "cmd/kith/verbs.h"
 
 static const struct verb verbs[] = {

@@ -1,6 +1,6 @@
 /* The subcommands for named volumes and files. */
+#include "cmd/kith/data/volumes.h"
 #include "cmd/kith/verbs.h"
-#include "cmd/kith/volumes.h"
 
 static const struct verb verbs[] = {
     {"volumes", "[STACK]", 0, 1, 0, "list the volumes with host, size, copies and last backup",

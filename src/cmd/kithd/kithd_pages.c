@@ -1,7 +1,7 @@
 #include "cmd/kithd/kithd_pages.h"
 
-#include "cmd/kith/roff.h"
 #include "cmd/kithd/kithd_given.h"
+#include "view/roff.h"
 
 #include <string.h>
 

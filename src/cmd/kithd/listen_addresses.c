@@ -1,8 +1,8 @@
 #include "cmd/kithd/listen_addresses.h"
 #include "base/default_ports.h"
 #include "base/ipaddr.h"
-#include "cmd/kithd/own_addr.h"
 #include "daemon/net/server_sockets.h"
+#include "os/own_addr.h"
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -44,7 +44,7 @@ void function_text_print(struct buf *out, const struct service_spec *spec)
     buf_str(out, "]}\n");
 }
 
-/* As spec/function_keys.c writes `run: {function: ...}`. */
+/* As spec/keys/function_keys.c writes `run: {function: ...}`. */
 static bool runs_programs(const struct service_spec *spec)
 {
     return spec->argv_n > 2 && bytes_equal_str(spec->argv[0], "kith-bus") &&

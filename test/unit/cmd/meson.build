@@ -1,6 +1,6 @@
-unit_modules = ['bus_metrics', 'kith_args', 'relative_paths', 'kith_run_end', 'kith_run_lease', 'kith_run_user', 'kithd_flags', 'nats_inbox', 'nats_socket', 'write_limit']
-unit_sources = files('../../../src/bus/server/bus_metrics.c', '../../../src/bus/nats/bus_kinds.c') + files('../../../src/cmd/kith/args.c', '../../../src/cmd/kith/relative_paths.c', '../../../src/runner/end.c', '../../../src/runner/lease.c', '../../../src/runner/user.c', '../../../src/cmd/kithd/kithd_dns.c', '../../../src/cmd/kithd/kithd_flags.c', '../../../src/cmd/kithd/kithd_http.c',
-                     '../../../src/cmd/kithd/kithd_shares.c', '../../../src/cmd/kithd/listen_addresses.c', '../../../src/bus/nats/nats_inbox.c', '../../../src/bus/nats/nats_socket.c', '../../../src/cmd/kithd/own_addr.c')
+unit_modules = ['bus_metrics', 'kith_args', 'kith_run_end', 'kith_run_lease', 'kith_run_user', 'kithd_flags', 'nats_inbox', 'nats_socket', 'write_limit']
+unit_sources = files('../../../src/bus/server/bus_metrics.c', '../../../src/bus/nats/bus_kinds.c') + files('../../../src/cmd/kith/args.c', '../../../src/runner/end.c', '../../../src/runner/lease.c', '../../../src/runner/user.c', '../../../src/cmd/kithd/kithd_dns.c', '../../../src/cmd/kithd/kithd_flags.c', '../../../src/cmd/kithd/kithd_http.c',
+                     '../../../src/cmd/kithd/kithd_shares.c', '../../../src/cmd/kithd/listen_addresses.c', '../../../src/bus/nats/nats_inbox.c', '../../../src/bus/nats/nats_socket.c')
 unit_sources += files('../../../src/backup/write_limit.c', '../store/folder.c')
 unit_deps = [kith_bus_wire_dep, kith_spec_dep, kith_view_dep, kith_daemon_dep, kith_api_dns_dep, kith_http_dep]
 

@@ -2,7 +2,7 @@
 
 #include "base/default_ports.h"
 #include "cmd/kithd/kithd_flags.h"
-#include "cmd/kithd/own_addr.h"
+#include "os/own_addr.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -10,6 +10,7 @@ unit_modules = [
     'scale_keys',
     'scenario',
     'secret_keys',
+    'relative_paths',
     'service_file',
     'service_write',
     'units',

@@ -1,4 +1,4 @@
-#include "spec/edge_keys.h"
+#include "spec/keys/edge_keys.h"
 
 #include "reading.h"
 #include "spec/service_file.h"

@@ -1,5 +1,5 @@
 /* `functions` of a service file, and a program for each call. */
-#include "spec/function_keys.h"
+#include "spec/keys/function_keys.h"
 
 #include "reading.h"
 #include "spec/service_file.h"

@@ -1,4 +1,4 @@
-#include "spec/network_keys.h"
+#include "spec/keys/network_keys.h"
 
 #include "spec/service_file.h"
 #include "spec/service_write.h"

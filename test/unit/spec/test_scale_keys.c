@@ -1,4 +1,4 @@
-#include "spec/scale_keys.h"
+#include "spec/keys/scale_keys.h"
 
 #include "reading.h"
 #include "spec/service_file.h"

@@ -1,4 +1,4 @@
-#include "spec/secret_keys.h"
+#include "spec/keys/secret_keys.h"
 
 #include "reading.h"
 #include "spec/service_file.h"

@@ -2,8 +2,8 @@
 
 #include "base/rng.h"
 #include "reading.h"
+#include "spec/keys/service_keys.h"
 #include "spec/service_file.h"
-#include "spec/service_keys.h"
 
 #include <signal.h>
 

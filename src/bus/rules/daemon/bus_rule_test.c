@@ -2,7 +2,7 @@
 #include "base/subject.h"
 #include "bus/rules/daemon/bus_rule.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/files.h"
+#include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
 #include "view/safe.h"
 #include "view/view_yaml.h"

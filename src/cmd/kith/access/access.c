@@ -1,0 +1,200 @@
+/* The verbs about who may do what: roles, tokens, whoami and can. */
+#include "auth/access_text.h"
+#include "auth/rolebook.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/deploy/files.h"
+#include "cmd/kith/object.h"
+#include "cmd/kith/operator_dir.h"
+#include "spec/role_file.h"
+#include "store/identity.h"
+#include "view/access_fields.h"
+#include "view/rfc3339.h"
+
+#include <unistd.h>
+
+/* ---- roles ---- */
+
+static int read_roles(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    return role_file_read(ret, text, mem, errors);
+}
+
+int kith_role_apply(struct kith *k)
+{
+    struct put_roles request = {.force = args_has(&k->args, FLAG_FORCE)};
+    struct arena mem = {0}; /* the file stays while answers come and go */
+    int status = ask_ack(k, &request.ack);
+
+    if (status == KITH_DONE)
+        status = files_read_other(kith_word(k, 0), read_roles, &request, &mem,
+                                  "the roles were not changed");
+    if (status == KITH_DONE)
+        status = ask_and_show(k, WIRE_PUT_ROLES, &request, WIRE_DONE, VIEW_LIST);
+    arena_deinit(&mem);
+    return status;
+}
+
+int kith_role_list(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_ROLES, &(struct get_roles){0}, WIRE_ROLE_LIST, VIEW_LIST);
+}
+
+int kith_role_show(struct kith *k)
+{
+    struct get_roles request = {.name = bytes_str(kith_word(k, 0))};
+    int status;
+
+    if (!request.name.len)
+        return kith_usage(k, "NAME must be a role that `kith role list` shows");
+    if (object_wanted(k))
+        return ask_and_show(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, VIEW_ONE);
+    const struct role_list *says = ask(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, &status);
+
+    if (!says)
+        return status;
+    for (uint32_t i = 0; i < says->roles_n; i++)
+        role_file_write(&k->out, &says->roles[i]);
+    return kith_print(k);
+}
+
+int kith_role_rm(struct kith *k)
+{
+    struct drop_role request = {.name = bytes_str(kith_word(k, 0)),
+                                .force = args_has(&k->args, FLAG_FORCE)};
+    int status = ask_ack(k, &request.ack);
+
+    return status ? status : ask_and_show(k, WIRE_DROP_ROLE, &request, WIRE_DONE, VIEW_LIST);
+}
+
+/* ---- tokens ---- */
+
+static int read_request(struct kith *k, struct put_token *ret)
+{
+    struct token_row *token = &ret->token;
+    const char *path = k->args.text[FLAG_OUT];
+
+    token->name = bytes_str(kith_word(k, 0));
+    ret->lasts_ms = args_has(&k->args, FLAG_EXPIRES) ? (uint64_t)k->args.number[FLAG_EXPIRES]
+                                                     : ROLEBOOK_TOKEN_MS;
+    if (!token->name.len)
+        return kith_usage(k, "NAME is required: the user or program that the token is for");
+    if (!args_texts(&k->args, FLAG_ROLE, TOKEN_ROW_ROLES_MAX, TOKEN_ROW_ROLES_MAX_ITEMS,
+                    &token->roles, &token->roles_n, &k->mem))
+        return kith_usage(k, "--role: at most %d roles", TOKEN_ROW_ROLES_MAX_ITEMS);
+    if (!token->roles_n)
+        return kith_usage(k, "give the token a role, such as --role viewer: `kith role list` lists "
+                             "them");
+    if (path && !args_has(&k->args, FLAG_FORCE) && access(path, F_OK) == 0)
+        return kith_failed("%s already exists: use another file, or replace it with --force", path);
+    return ask_ack(k, &ret->ack);
+}
+
+/* The token alone goes to standard output, so that a script can take it from there. */
+static int show_created(struct kith *k, const struct token_row *token, struct buf *text)
+{
+    const char *path = k->args.text[FLAG_OUT];
+
+    if (object_wanted(k)) {
+        json_t *o = columns_object(&access_token_columns, token);
+
+        json_object_set_new(o, path ? "file" : "token",
+                            object_text(path ? bytes_str(path) : buf_bytes(text)));
+        object_show(k, o);
+    } else if (!path) {
+        buf_printf(&k->out, "%s\n", buf_cstr(text));
+    }
+    buf_byte(text, '\n');
+    if (path && operator_dir_write(k, path, buf_bytes(text)) != KITH_DONE)
+        return kith_failed(
+            "the token was created but not delivered; revoke it: kith token revoke " BYTES_FMT,
+            BYTES_ARG(token->accessor));
+    if (!object_wanted(k))
+        kith_tell("the token of " BYTES_FMT
+                  " is a secret, and is not shown again. Its accessor is " BYTES_FMT "; it %s%s",
+                  BYTES_ARG(token->name), BYTES_ARG(token->accessor),
+                  token->expires_ms ? "expires at " : "never expires",
+                  token->expires_ms ? rfc3339_text(token->expires_ms).s : "");
+    return kith_print(k);
+}
+
+int kith_token_create(struct kith *k)
+{
+    struct put_token request = {0};
+    struct bearer_secret secret;
+    struct buf text = {0};
+    int status = read_request(k, &request);
+
+    if (status)
+        return status;
+    identity_random(&secret, sizeof(secret));
+    request.hash = bearer_hash(&secret);
+    const struct token_list *says = ask(k, WIRE_PUT_TOKEN, &request, WIRE_TOKEN_LIST, &status);
+
+    if (says && says->tokens_n) {
+        bearer_print(&text, &(struct bearer_place){says->cluster, says->ring_public}, &secret);
+        status = show_created(k, &says->tokens[0], &text);
+    }
+    keys_wipe(&secret, sizeof(secret));
+    keys_wipe(text.data, text.len);
+    buf_deinit(&text);
+    return status;
+}
+
+int kith_token_list(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_TOKENS,
+                        &(struct get_tokens){.all = args_has(&k->args, FLAG_ALL)}, WIRE_TOKEN_LIST,
+                        VIEW_LIST);
+}
+
+int kith_token_revoke(struct kith *k)
+{
+    struct revoke_token request = {.token = bytes_str(kith_word(k, 0))};
+    int status = ask_ack(k, &request.ack);
+
+    if (!request.token.len)
+        return kith_usage(k, "give a NAME or ACCESSOR that `kith token list` shows");
+    if (bytes_starts(request.token, bytes_str(BEARER_PREFIX)) && request.token.len > 64)
+        return kith_usage(k, "give its name or accessor, not the token itself: `kith whoami` with "
+                             "the token in $KITH_TOKEN shows them");
+    return status ? status : ask_and_show(k, WIRE_REVOKE_TOKEN, &request, WIRE_DONE, VIEW_LIST);
+}
+
+/* ---- who may what ---- */
+
+int kith_show_identity(struct kith *k, const struct identity_told *who)
+{
+    view_answer(&k->out, WIRE_IDENTITY_TOLD, who, kith_style(k, VIEW_ONE));
+    return kith_print(k);
+}
+
+int kith_whoami(struct kith *k)
+{
+    int status;
+    const struct identity_told *who =
+        ask(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
+
+    return who ? kith_show_identity(k, who) : status;
+}
+
+int kith_can(struct kith *k)
+{
+    int first = kith_word(k, 2) ? 1 : 0, status;
+    struct ask_may request = {.who = bytes_str(first ? kith_word(k, 0) : "")};
+    const char *why = access_read_object(&request.need.on, bytes_str(kith_word(k, first + 1)));
+
+    if (!access_read_right(&request.need.may, bytes_str(kith_word(k, first))))
+        return kith_usage(k, "'%s' is not a permission: use see, read, write, run or grant",
+                          kith_word(k, first));
+    if (why)
+        return kith_usage(k, "'%s': %s", kith_word(k, first + 1), why);
+    const struct may_told *says = ask(k, WIRE_ASK_MAY, &request, WIRE_MAY_TOLD, &status);
+
+    if (!says)
+        return status;
+    if (!object_wanted(k))
+        buf_str(&k->out, says->allowed ? "yes: " : "no: ");
+    view_answer(&k->out, WIRE_MAY_TOLD, says, kith_style(k, VIEW_ONE));
+    status = kith_print(k);
+    return status == KITH_DONE && !says->allowed ? KITH_FAILED : status;
+}

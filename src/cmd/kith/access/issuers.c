@@ -1,0 +1,64 @@
+/* The verbs about issuers of OpenID Connect. */
+#include "cmd/kith/ask.h"
+#include "cmd/kith/deploy/files.h"
+#include "oidc/issuer.h"
+#include "spec/issuer_file.h"
+
+static int read_issuer(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    return issuer_file_read(ret, text, mem, errors);
+}
+
+/* The keys in the file are pinned. Without any, the issuer's current keys are stored, and hosts refresh them. */
+static int fill_keys(struct login_row *issuer, struct arena *mem)
+{
+    struct buf keys = {0}, why = {0};
+    json_t *json;
+    bool found;
+
+    issuer->refresh = !issuer->keys.len;
+    if (issuer->refresh) {
+        json = oidc_discover(arena_str(mem, issuer->issuer), &why);
+        found = json && oidc_fetch_keys(&keys, json, /* ret_max_age_s= */ NULL, &why);
+    } else {
+        json = json_loads(arena_str(mem, issuer->keys), 0, /* error= */ NULL);
+        found = oidc_public_keys(&keys, json, &why);
+    }
+    int status = found ? KITH_DONE : kith_failed("%s", buf_cstr(&why));
+
+    issuer->keys = arena_bytes(mem, buf_bytes(&keys));
+    json_decref(json);
+    buf_deinit(&keys);
+    buf_deinit(&why);
+    return status;
+}
+
+int kith_issuer_apply(struct kith *k)
+{
+    struct put_login request = {0};
+    struct arena mem = {0}; /* the file stays while answers come and go */
+    int status = ask_ack(k, &request.ack);
+
+    if (status == KITH_DONE)
+        status = files_read_other(kith_word(k, 0), read_issuer, &request.login, &mem,
+                                  "the issuers were not changed");
+    if (status == KITH_DONE)
+        status = fill_keys(&request.login, &mem);
+    if (status == KITH_DONE)
+        status = ask_and_show(k, WIRE_PUT_LOGIN, &request, WIRE_DONE, VIEW_LIST);
+    arena_deinit(&mem);
+    return status;
+}
+
+int kith_issuer_list(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_LOGINS, &(struct get_logins){0}, WIRE_LOGIN_LIST, VIEW_LIST);
+}
+
+int kith_issuer_rm(struct kith *k)
+{
+    struct put_login request = {.login = {.name = bytes_str(kith_word(k, 0))}, .drop = true};
+    int status = ask_ack(k, &request.ack);
+
+    return status ? status : ask_and_show(k, WIRE_PUT_LOGIN, &request, WIRE_DONE, VIEW_LIST);
+}

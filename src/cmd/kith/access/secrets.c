@@ -1,0 +1,158 @@
+/* The verbs about secrets. A value is encrypted here, before any peer sees it. */
+#include "cmd/kith/access/secrets.h"
+
+#include "base/label.h"
+#include "cmd/kith/ask.h"
+#include "pki/sealed.h"
+#include "wire/gen/secret.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* One byte more than a secret has, so that it shows when there are too many. */
+struct value {
+    uint8_t data[SEALED_VALUE_MAX + 1];
+    size_t len;
+};
+
+static int check_name(const struct kith *k)
+{
+    if (label_ok(bytes_str(kith_word(k, 0))))
+        return KITH_DONE;
+    return kith_usage(k, "a secret's name has 1 to 63 lower case letters, digits and inner "
+                         "hyphens, such as db-password");
+}
+
+static int read_all(struct value *ret, int fd)
+{
+    ssize_t got = 1;
+
+    while (got != 0 && ret->len < sizeof(ret->data)) {
+        got = read(fd, ret->data + ret->len, sizeof(ret->data) - ret->len);
+        if (got < 0 && errno != EINTR)
+            return kith_failed("cannot read the value: %s", strerror(errno));
+        ret->len += got > 0 ? (size_t)got : 0;
+    }
+    return KITH_DONE;
+}
+
+static int read_typed(struct value *ret, const char *name)
+{
+    char prompt[128];
+
+    snprintf(prompt, sizeof(prompt), "Value of %s (one line, not shown): ", name);
+    char *typed = getpass(prompt);
+
+    if (!typed)
+        return kith_failed("cannot read the value: %s", strerror(errno));
+    ret->len = strnlen(typed, sizeof(ret->data));
+    memcpy(ret->data, typed, ret->len);
+    keys_wipe(typed, ret->len);
+    return KITH_DONE;
+}
+
+/* The second word is not repeated in a message: whoever is in a hurry has typed the value there. */
+static int read_value(struct value *ret, const struct kith *k)
+{
+    const char *path = kith_word(k, 1);
+
+    if (!path || strcmp(path, "-") == 0)
+        return isatty(STDIN_FILENO) ? read_typed(ret, kith_word(k, 0))
+                                    : read_all(ret, STDIN_FILENO);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return kith_failed("cannot open the file with the value: %s. The value is not accepted "
+                           "on the command line, where others can see it: omit the argument to "
+                           "be prompted for it",
+                           strerror(errno));
+    int status = read_all(ret, fd);
+
+    close(fd);
+    return status;
+}
+
+int secrets_set(struct kith *k, struct bytes name, struct bytes value)
+{
+    int status;
+    const struct secret_list *peer =
+        ask(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
+    uint8_t box[SEALED_KEY_BYTES];
+    struct arena mem = {0};
+    struct key32 key;
+
+    if (!peer)
+        return status;
+    randombytes_buf(key.b, sizeof(key.b));
+    struct put_secret request = {.name = name,
+                                 .value = sealed_value(name, value, &key, &mem),
+                                 .key = bytes_of(box, sizeof(box))};
+    bool sealed = sealed_key(box, &key, &peer->seal_to, /* own= */ &key);
+
+    keys_wipe(&key, sizeof(key));
+    status = sealed ? ask_and_show(k, WIRE_PUT_SECRET, &request, WIRE_DONE, VIEW_LIST)
+                    : kith_failed("the host has no key to encrypt a secret to");
+    arena_deinit(&mem);
+    return status;
+}
+
+int kith_secret_set(struct kith *k)
+{
+    struct value value = {0};
+    int status = check_name(k);
+
+    if (status == KITH_DONE)
+        status = read_value(&value, k);
+    if (status == KITH_DONE && (value.len == 0 || (value.len == 1 && value.data[0] == '\n')))
+        status = kith_failed("the value is empty, so nothing was set");
+    if (status == KITH_DONE && value.len > SEALED_VALUE_MAX)
+        status = kith_failed("the value is too long: the limit is %u KiB", SEALED_VALUE_MAX / 1024);
+    if (status == KITH_DONE &&
+        bytes_starts(bytes_of(value.data, value.len), bytes_str("\xef\xbb\xbf")))
+        kith_tell(
+            "warning: the value begins with a byte-order mark, which is kept as a part of it");
+    if (status == KITH_DONE)
+        status = secrets_set(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
+    keys_wipe(&value, sizeof(value));
+    return status;
+}
+
+int secrets_set_password(struct kith *k, struct bytes name, const char *head)
+{
+    struct value password = {0};
+    struct buf value = {0};
+    int status = isatty(STDIN_FILENO) ? read_typed(&password, "the password")
+                                      : read_all(&password, STDIN_FILENO);
+
+    while (password.len &&
+           (password.data[password.len - 1] == '\n' || password.data[password.len - 1] == '\r'))
+        password.len--;
+    buf_str(&value, head);
+    buf_append(&value, password.data, password.len);
+    if (status == KITH_DONE && (!password.len || value.len > SEALED_VALUE_MAX))
+        status = kith_failed("the password must have 1 byte to %u KiB; give it on standard input",
+                             SEALED_VALUE_MAX / 1024 - 1);
+    if (status == KITH_DONE)
+        status = secrets_set(k, name, buf_bytes(&value));
+    keys_wipe(&password, sizeof(password));
+    keys_wipe(value.data, value.len);
+    buf_deinit(&value);
+    return status;
+}
+
+int kith_secret_list(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, VIEW_LIST);
+}
+
+int kith_secret_rm(struct kith *k)
+{
+    struct drop_secret request = {.name = bytes_str(kith_word(k, 0))};
+    int status = check_name(k);
+
+    return status ? status : ask_and_show(k, WIRE_DROP_SECRET, &request, WIRE_DONE, VIEW_LIST);
+}

@@ -1,0 +1,79 @@
+/* The subcommands for snapshots of named volumes. */
+#include "base/volume_names.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/data/volumes.h"
+#include "wire/gen/snapshot.h"
+
+#define FINISH_TIMEOUT_MS (11 * 60 * 1000) /* longer than the peer waits for the result */
+
+/* `snapshot` may be NULL. */
+static int read_request(struct kith *k, struct change_volume_snapshot *request,
+                        const char *snapshot)
+{
+    request->volume = bytes_str(kith_word(k, 0));
+    if (!volume_reference_ok(request->volume))
+        return kith_usage(k, "'%s': " VOLUME_NAME_RULE, kith_word(k, 0));
+    if (snapshot && ulid_parse(&request->snapshot, bytes_str(snapshot)) != 0)
+        return kith_usage(k,
+                          "'%s' is not the id of a snapshot: `kith volume snapshots %s` lists them",
+                          snapshot, kith_word(k, 0));
+    return KITH_DONE;
+}
+
+int volume_snapshot_change(struct kith *k, struct change_volume_snapshot request,
+                           const struct volume_snapshot_list **ret)
+{
+    bool removes = request.action == SNAPSHOT_ACTION_REMOVE;
+    int status = KITH_DONE;
+
+    request.id = ask_fresh_id();
+    const void *answer =
+        ask_long(k, WIRE_CHANGE_VOLUME_SNAPSHOT, &request,
+                 removes ? WIRE_DONE : WIRE_VOLUME_SNAPSHOT_LIST, FINISH_TIMEOUT_MS, &status);
+
+    *ret = removes ? NULL : answer;
+    return status;
+}
+
+static int submit(struct kith *k, enum snapshot_action action, const char *snapshot)
+{
+    struct change_volume_snapshot request = {.action = action};
+    const struct volume_snapshot_list *list = NULL;
+    int status = read_request(k, &request, snapshot);
+
+    if (status == KITH_DONE)
+        status = volume_snapshot_change(k, request, &list);
+    if (status != KITH_DONE)
+        return status;
+    if (!list) {
+        kith_tell("%s is removed", snapshot);
+        return KITH_DONE;
+    }
+    if (action == SNAPSHOT_ACTION_RESTORE)
+        kith_tell("%s is restored; the previous data are kept as this snapshot:", snapshot);
+    (void)view_answer(&k->out, WIRE_VOLUME_SNAPSHOT_LIST, list, kith_style(k, VIEW_LIST));
+    return kith_print(k);
+}
+
+int kith_volume_snapshot(struct kith *k)
+{
+    const char *remove = k->args.text[FLAG_REMOVE];
+
+    return submit(k, remove ? SNAPSHOT_ACTION_REMOVE : SNAPSHOT_ACTION_CREATE, remove);
+}
+
+int kith_volume_restore(struct kith *k)
+{
+    return submit(k, SNAPSHOT_ACTION_RESTORE, kith_word(k, 1));
+}
+
+int kith_volume_snapshots(struct kith *k)
+{
+    struct change_volume_snapshot named = {0};
+    int status = read_request(k, &named, /* snapshot= */ NULL);
+
+    return status != KITH_DONE ? status
+                               : ask_and_show(k, WIRE_GET_VOLUME_SNAPSHOTS,
+                                              &(struct get_volume_snapshots){named.volume},
+                                              WIRE_VOLUME_SNAPSHOT_LIST, VIEW_LIST);
+}

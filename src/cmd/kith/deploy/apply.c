@@ -1,0 +1,205 @@
+/* The verbs about service files: validate and apply. */
+#include "bus/rpc/function_book.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/deploy/batch.h"
+#include "cmd/kith/deploy/digests.h"
+#include "cmd/kith/deploy/files.h"
+#include "cmd/kith/deploy/upload.h"
+#include "cmd/kith/deploy/wait.h"
+#include "cmd/kith/object.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+int kith_validate(struct kith *k)
+{
+    struct service_file file;
+    int status = files_read(k, &file, &k->mem, "");
+
+    if (status)
+        return status;
+    if (object_wanted(k)) {
+        json_t *services = json_array();
+
+        for (uint32_t i = 0; i < file.count; i++)
+            json_array_append_new(services, object_text(file.specs[i].name));
+        object_show(k, json_pack("{s:o, s:o}", "file", object_text(bytes_str(kith_word(k, 0))),
+                                 "services", services));
+        return kith_print(k);
+    }
+    for (int i = 0; kith_word(k, i); i++)
+        buf_printf(&k->out, "%s%s", i ? ", " : "", kith_word(k, i));
+    buf_printf(&k->out, ": %u service%s, no errors:", file.count, file.count == 1 ? "" : "s");
+    for (uint32_t i = 0; i < file.count; i++)
+        buf_printf(&k->out, "%s" BYTES_FMT, i ? ", " : " ", BYTES_ARG(file.specs[i].name));
+    buf_byte(&k->out, '\n');
+    return kith_print(k);
+}
+
+/* Until each service of the file is as it says. */
+static int wait_for(struct kith *k, const struct service_file *file, kith_time deadline_us)
+{
+    struct arena mem = {0};
+    struct bytes *names = arena_array(&mem, file->count, sizeof(*names));
+    struct wait wait = {.names = names, .names_n = file->count, .version = true};
+
+    for (uint32_t i = 0; i < file->count; i++)
+        names[i] = file->specs[i].name;
+    int status = wait_for_services(k, &wait, deadline_us);
+
+    arena_deinit(&mem);
+    return status;
+}
+
+/* ---- what no host can take ---- */
+
+#define FORETOLD_MAX     64 /* instances: a peer has something else to do, too */
+#define FORETOLD_WAIT_MS 1000
+
+static bool is_small(const struct service_file *file)
+{
+    uint64_t instances = 0;
+
+    for (uint32_t i = 0; i < file->count; i++)
+        instances += file->specs[i].every_host ? 1 : file->specs[i].count;
+    return instances <= FORETOLD_MAX;
+}
+
+/* "NAME/SLOT: why", as `kith what-if --apply` has it of an instance that would have no host. Empty: another line. */
+static struct bytes why_nowhere(struct bytes line, struct bytes name)
+{
+    const char *colon = memchr(line.data, ':', line.len);
+    size_t head = colon ? (size_t)(colon - (const char *)line.data) : 0;
+
+    if (head < name.len + 2 || memcmp(line.data, name.data, name.len) != 0 ||
+        line.data[name.len] != '/' || memchr(line.data, ' ', head) || line.len < head + 2)
+        return (struct bytes){0};
+    return bytes_of(line.data + head + 2, line.len - head - 2);
+}
+
+/* For each service of the file why an instance of it would have no host as things are, in *mem; empty: all would. */
+static struct bytes *foretell(struct kith *k, const struct service_file *file, struct arena *mem)
+{
+    struct get_what_if request = {.specs = file->specs, .specs_n = file->count};
+    struct bytes *ret = arena_array(mem, file->count, sizeof(*ret));
+
+    if (!is_small(file))
+        return ret;
+    struct ask told = ask_once(k, WIRE_GET_WHAT_IF, &request, FORETOLD_WAIT_MS);
+    const struct why *why = told.answer;
+
+    if (told.result != KITH_CLIENT_OK || told.kind != WIRE_WHY)
+        return ret; /* what is wrong is said when it is applied */
+    for (uint32_t i = 0; i < file->count; i++) {
+        for (uint32_t n = 0; n < why->lines_n && !ret[i].len; n++)
+            ret[i] = arena_bytes(mem, why_nowhere(why->lines[n], file->specs[i].name));
+    }
+    return ret;
+}
+
+/* ---- functions ---- */
+
+static const struct function_spec *function_of(const struct function_spec *all, uint32_t n,
+                                               struct bytes name)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        if (bytes_equal(all[i].name, name))
+            return &all[i];
+    }
+    return NULL;
+}
+
+static unsigned long first_number(const struct function_spec *f)
+{
+    return strtoul((const char *)f->version.data, NULL, 10); /* a dot follows */
+}
+
+/* A function that callers of the running version can no longer rely on has to say so by its version. */
+static int check_function(const struct function_spec *old, const struct function_spec *next)
+{
+    struct buf why = {0};
+    int status = KITH_DONE;
+
+    if (old && first_number(old) == first_number(next) && !function_goes_on(old, next, &why))
+        status = kith_failed(BYTES_FMT " " BYTES_FMT
+                                       " would reject callers of the running version " BYTES_FMT
+                                       ": %s; use version %lu.0.0, or keep it compatible",
+                             BYTES_ARG(next->name), BYTES_ARG(next->version),
+                             BYTES_ARG(old->version), buf_cstr(&why), first_number(old) + 1);
+    buf_deinit(&why);
+    return status;
+}
+
+static int check_functions(struct kith *k, const struct service_file *file)
+{
+    int status = KITH_DONE;
+
+    for (uint32_t i = 0; status == KITH_DONE && i < file->count; i++) {
+        const struct service_spec *next = &file->specs[i];
+
+        if (!next->functions_n)
+            continue;
+        struct ask told = ask_once(k, WIRE_GET_SERVICES,
+                                   &(struct get_services){.service = next->name}, FORETOLD_WAIT_MS);
+        const struct services *all =
+            told.result == KITH_CLIENT_OK && told.kind == WIRE_SERVICES ? told.answer : NULL;
+        const struct service_spec *old = all && all->services_n ? all->services[0].spec : NULL;
+
+        for (uint32_t n = 0; old && status == KITH_DONE && n < next->functions_n; n++)
+            status = check_function(
+                function_of(old->functions, old->functions_n, next->functions[n].name),
+                &next->functions[n]);
+    }
+    return status;
+}
+
+/* ---- apply ---- */
+
+static int apply(struct kith *k, const struct service_file *file, kith_time deadline_us)
+{
+    struct apply request = {.id = ask_fresh_id(), .specs = file->specs, .specs_n = file->count};
+    struct arena mem = {0};
+    struct bytes *nowhere = NULL;
+    int status = ask_ack(k, &request.ack);
+
+    if (status == KITH_DONE)
+        status = check_functions(k, file);
+    if (status == KITH_DONE)
+        status = upload_finish(k);
+
+    if (status == KITH_DONE &&
+        !args_has(&k->args, FLAG_WAIT)) /* else it is told while that is waited for */
+        nowhere = foretell(k, file, &mem);
+    if (status == KITH_DONE && batch_has_terms(k))
+        status = batch_submit_one(
+            k, (struct batch_step){.specs = file->specs, .specs_n = file->count}, &request.id);
+    else if (status == KITH_DONE)
+        status = ask_and_show(k, WIRE_APPLY, &request, WIRE_CHANGED, VIEW_ONE);
+    for (uint32_t i = 0; status == KITH_DONE && nowhere && i < file->count; i++) {
+        if (nowhere[i].len)
+            kith_tell(BYTES_FMT " is not ready yet: " BYTES_FMT, BYTES_ARG(file->specs[i].name),
+                      BYTES_ARG(nowhere[i]));
+    }
+    arena_deinit(&mem);
+    if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)
+        return status;
+    status = wait_for(k, file, deadline_us);
+    if (status == KITH_DONE)
+        kith_tell("all services are healthy");
+    return status;
+}
+
+int kith_apply(struct kith *k)
+{
+    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    struct service_file file;
+    struct arena mem = {0}; /* the file stays while answers come and go */
+    int status = files_read(k, &file, &mem, ": nothing was applied");
+
+    if (status == KITH_DONE) {
+        digests_pin(k, &file, &mem);
+        status = apply(k, &file, deadline_us);
+    }
+    arena_deinit(&mem);
+    return status;
+}

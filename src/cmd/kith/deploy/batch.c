@@ -1,0 +1,233 @@
+/* `kith batch`, single commands with terms, and the verbs about changes, references and the registry. */
+#include "cmd/kith/deploy/batch.h"
+
+#include "cmd/kith/ask.h"
+#include "cmd/kith/deploy/files.h"
+#include "cmd/kith/deploy/upload.h"
+#include "cmd/kith/deploy/wait.h"
+#include "spec/batch_file.h"
+#include "spec/relative_paths.h"
+
+#include <string.h>
+
+#define LOOK_MS          2000
+#define BATCH_TIMEOUT_MS 3660000 /* somewhat more than a batch has, unless it says otherwise */
+
+/* ---- waiting ---- */
+
+/* The batch as the peer knows it now, until the next look; NULL: it does not say. *ret_status is set if it never
+ * will. */
+static const struct command_info *look(struct kith *k, const struct ulid *id, int *ret_status)
+{
+    struct ask a = ask_once(k, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id}, LOOK_MS);
+    const struct commands *all = a.answer;
+    const struct failed *failed =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
+
+    if (failed && failed->code == FAIL_CODE_NOT_ALLOWED)
+        *ret_status =
+            kith_failed("the command was accepted as %s, but cannot be followed: " BYTES_FMT,
+                        ulid_text(id).s, BYTES_ARG(failed->text));
+    if (a.result == KITH_CLIENT_UNREACHABLE)
+        ask_hang_up(k);
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_COMMANDS && all->commands_n ? all->commands
+                                                                                    : NULL;
+}
+
+static int not_in_time(const struct ulid *id)
+{
+    return kith_failed_with(
+        "wait_timeout", "timed out, but the command continues: `kith commands %s` shows its state",
+        ulid_text(id).s);
+}
+
+/* Says of each step what has become of it since the last look. */
+static void tell_news(const struct command_info *batch, uint8_t *told)
+{
+    for (uint32_t i = 0; i < batch->steps_n; i++) {
+        const struct command_part *step = &batch->steps[i];
+
+        if (step->state != told[i])
+            kith_tell("%s: " BYTES_FMT "%s" BYTES_FMT, command_state_name(step->state),
+                      BYTES_ARG(step->name), step->name.len ? ": " : "", BYTES_ARG(step->why));
+        told[i] = (uint8_t)step->state;
+    }
+}
+
+static int wait_for_batch(struct kith *k, const struct ulid *id, kith_time deadline_us)
+{
+    uint8_t told[COMMAND_INFO_STEPS_MAX_ITEMS] = {0};
+    int status = KITH_DONE;
+
+    for (; !status && ask_now() < deadline_us; ask_pause()) {
+        arena_reset(&k->mem);
+        const struct command_info *batch = look(k, id, &status);
+
+        if (batch)
+            tell_news(batch, told);
+        if (!batch || batch->state < COMMAND_STATE_DONE)
+            continue;
+        for (uint32_t i = 0; batch->state > COMMAND_STATE_DONE && i < batch->history_n; i++) {
+            if (batch->history[i].state == batch->state)
+                return kith_failed(BYTES_FMT, BYTES_ARG(batch->history[i].why));
+        }
+        kith_tell("all changes are in effect");
+        return KITH_DONE;
+    }
+    return status ? status : not_in_time(id);
+}
+
+static int wait_for_begin(struct kith *k, const struct ulid *id, kith_time deadline_us)
+{
+    int status = KITH_DONE;
+
+    for (; !status && ask_now() < deadline_us; ask_pause()) {
+        const struct command_info *batch = look(k, id, &status);
+        const struct command_part *step = batch && batch->steps_n ? batch->steps : NULL;
+
+        if (!step || step->state == COMMAND_STATE_PROPOSED)
+            continue;
+        if (step->state > COMMAND_STATE_DONE)
+            return kith_failed(BYTES_FMT, BYTES_ARG(step->why));
+        view_answer(&k->out, WIRE_CHANGED,
+                    &(struct changed){.command = step->id, .text = step->why},
+                    kith_style(k, VIEW_ONE));
+        return kith_print(k);
+    }
+    return status ? status : not_in_time(id);
+}
+
+/* ---- one command ---- */
+
+bool batch_has_terms(const struct kith *k)
+{
+    return args_has(&k->args, FLAG_EXPECT) || args_has(&k->args, FLAG_DEPENDS) ||
+           args_has(&k->args, FLAG_DEADLINE);
+}
+
+static int read_terms(struct kith *k, struct batch_step *step, struct ulid *depends)
+{
+    const char *expect = k->args.text[FLAG_EXPECT];
+    const struct bytes *ids;
+
+    if (expect && !batch_file_expect(step, bytes_str(expect)))
+        return kith_usage(
+            k, "--expect %s: expected the version that `kith service NAME` prints, or none",
+            expect);
+    if (!args_texts(&k->args, FLAG_DEPENDS, SIZE_MAX, BATCH_STEP_DEPENDS_MAX_ITEMS, &ids,
+                    &step->depends_n, &k->mem))
+        return kith_usage(k, "--depends: at most %d commands", BATCH_STEP_DEPENDS_MAX_ITEMS);
+    for (uint32_t i = 0; i < k->args.list_n[FLAG_DEPENDS]; i++) {
+        if (!*k->args.list[FLAG_DEPENDS][i]) /* a script's variable that came out empty */
+            return kith_usage(k, "--depends: expected a command id");
+    }
+    for (uint32_t i = 0; i < step->depends_n; i++) {
+        if (ulid_parse(&depends[i], ids[i]))
+            return kith_usage(k,
+                              "--depends " BYTES_FMT
+                              ": a command's id has 26 characters, as `kith commands` prints them",
+                              BYTES_ARG(ids[i]));
+    }
+    step->depends = depends;
+    step->deadline_ms = (uint64_t)k->args.number[FLAG_DEADLINE];
+    if (args_has(&k->args, FLAG_DEADLINE) && !step->deadline_ms)
+        return kith_usage(k, "--deadline: expected a duration such as 30s");
+    return KITH_DONE;
+}
+
+int batch_submit_one(struct kith *k, struct batch_step step, const struct ulid *id)
+{
+    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    struct submit_batch batch = {
+        .id = *id, .steps = &step, .steps_n = 1, .on_failure = ON_FAILURE_STOP};
+    struct ulid depends[BATCH_STEP_DEPENDS_MAX_ITEMS];
+    int status = read_terms(k, &step, depends);
+
+    if (status == KITH_DONE)
+        status = ask_ack(k, &batch.ack);
+    if (status)
+        return status;
+    if (step.depends_n && !args_has(&k->args, FLAG_WAIT))
+        return ask_and_show(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, VIEW_ONE);
+    return ask(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, &status)
+               ? wait_for_begin(k, id, deadline_us)
+               : status;
+}
+
+/* ---- a file ---- */
+
+static int read_services(struct kith *k, struct batch_step *step, struct bytes name,
+                         const char *beside, struct arena *mem)
+{
+    const char *slash = strrchr(beside, '/');
+    int folder = name.len && name.data[0] != '/' && slash ? (int)(slash + 1 - beside) : 0;
+    struct service_file file = {.specs = step->specs, .count = step->specs_n};
+    int status = KITH_DONE;
+
+    if (name.len)
+        status = files_read_one(
+            &file, arena_printf(mem, "%.*s" BYTES_FMT, folder, beside, BYTES_ARG(name)), mem,
+            ": nothing was done");
+    else
+        beside_resolve(&file, beside, mem);
+    if (status == KITH_DONE)
+        status = upload_service_file(k, &file, mem);
+    step->specs = file.specs;
+    step->specs_n = file.count;
+    return status;
+}
+
+int kith_batch(struct kith *k)
+{
+    kith_time deadline_us = ask_now() + ask_timeout_ms(k, BATCH_TIMEOUT_MS) * KITH_MS;
+    const char *path = kith_word(k, 0);
+    struct arena mem = {0}; /* the file stays while answers come and go */
+    struct batch_file file = {0};
+    int status = files_read_other(path, batch_file_read, &file, &mem, "nothing was done");
+
+    for (uint32_t i = 0; status == KITH_DONE && i < file.batch.steps_n; i++) {
+        if (!file.steps[i].change)
+            status = read_services(k, &file.steps[i], file.paths[i], path, &mem);
+    }
+    file.batch.id = ask_fresh_id();
+    if (status == KITH_DONE)
+        status = ask_ack(k, &file.batch.ack);
+    if (status == KITH_DONE)
+        status = upload_finish(k);
+    if (status == KITH_DONE)
+        status = ask_and_show(k, WIRE_SUBMIT_BATCH, &file.batch, WIRE_CHANGED, VIEW_ONE);
+    if (status == KITH_DONE && args_has(&k->args, FLAG_WAIT) &&
+        file.batch.ack.kind != ACK_KIND_CONVERGED)
+        status = wait_for_batch(k, &file.batch.id, deadline_us);
+    arena_deinit(&mem);
+    return status;
+}
+
+/* ---- looking ---- */
+
+int kith_blame(struct kith *k)
+{
+    struct get_blame request = {.service = bytes_str(kith_word(k, 0)),
+                                .limit = (uint32_t)k->args.number[FLAG_LIMIT]};
+
+    return ask_and_show(k, WIRE_GET_BLAME, &request, WIRE_BLAME, VIEW_LIST);
+}
+
+int kith_refs(struct kith *k)
+{
+    const char *name = kith_word(k, 0);
+
+    return ask_and_show(k, WIRE_GET_REFS, &(struct get_refs){bytes_str(name ? name : "")},
+                        WIRE_REFS, VIEW_LIST);
+}
+
+int kith_registry(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_REGISTRY, &(struct get_registry){0}, WIRE_REGISTRY, VIEW_LIST);
+}
+
+int kith_registry_stale(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_REGISTRY, &(struct get_registry){.stale = true},
+                        WIRE_STALE_LIST, VIEW_LIST);
+}

@@ -1,0 +1,287 @@
+/* The verbs that change one service. */
+#include "cmd/kith/deploy/batch.h"
+#include "cmd/kith/deploy/wait.h"
+#include "cmd/kith/hosts/halt.h"
+#include "spec/units.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A service; where one slot of it can be meant, SERVICE/SLOT. */
+static void name(struct change *request, const char *word)
+{
+    const char *slash = strchr(word, '/');
+
+    if (request->kind != COMMAND_KIND_RESTART && request->kind != COMMAND_KIND_MOVE)
+        slash = NULL;
+    request->service = slash ? bytes_of(word, (size_t)(slash - word)) : bytes_str(word);
+    request->slot = bytes_str(slash ? slash + 1 : "");
+}
+
+/* Asks for it with what --ack and --wait converged say. */
+static int submit(struct kith *k, struct change *request)
+{
+    request->id = ask_fresh_id();
+    if (batch_has_terms(k))
+        return batch_submit_one(k, (struct batch_step){.change = request}, &request->id);
+    int status = ask_ack(k, &request->ack);
+
+    return status ? status : ask_and_show(k, WIRE_CHANGE, request, WIRE_CHANGED, VIEW_ONE);
+}
+
+/* Of the service that the first word names; with --wait until it is so. */
+static int change(struct kith *k, struct change request)
+{
+    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+
+    name(&request, kith_word(k, 0));
+    request.cascade = args_has(&k->args, FLAG_CASCADE);
+    int status = submit(k, &request);
+
+    if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)
+        return status;
+    struct wait wait = {.names = &request.service,
+                        .names_n = 1,
+                        .version = request.kind == COMMAND_KIND_ROLLBACK,
+                        .removed = request.kind == COMMAND_KIND_RM};
+
+    status = wait_for_services(k, &wait, deadline_us);
+    if (status == KITH_DONE)
+        kith_tell("completed");
+    return status;
+}
+
+static bool needs(const struct service_graph *graph, const char *from, const char *to)
+{
+    for (uint32_t i = 0; graph && i < graph->edges_n; i++) {
+        if (bytes_equal_str(graph->edges[i].from, from) &&
+            bytes_equal_str(graph->edges[i].to, to) && !graph->edges[i].wants &&
+            !graph->edges[i].held)
+            return true;
+    }
+    return false;
+}
+
+/* A service cannot be stopped or removed while another needs it, so those that need others go first. */
+static void order_users_first(struct kith *k)
+{
+    struct ask a =
+        ask_once(k, WIRE_GET_GRAPH, &(struct get_graph){0}, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    const struct service_graph *graph =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICE_GRAPH ? a.answer : NULL;
+    const char **words = k->args.words;
+
+    for (int i = 0; i < k->args.words_n; i++) {
+        /* Each swap moves to a user of the previous one. The graph has no cycles, so that ends. */
+        for (int j = i + 1, swaps = 0; j < k->args.words_n && swaps < k->args.words_n; j++) {
+            const char *user = words[j];
+
+            if (!needs(graph, user, words[i]))
+                continue;
+            words[j] = words[i];
+            words[i] = user;
+            j = i;
+            swaps++;
+        }
+    }
+}
+
+/* The same for each service that is named: first all of them are asked for, then waited for. One that is refused keeps
+ * nobody from the others. */
+static int change_all(struct kith *k, struct change request)
+{
+    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    struct bytes names[CHANGE_NAMES_MAX];
+    struct wait wait = {.names = names, .removed = request.kind == COMMAND_KIND_RM};
+    int worst = KITH_DONE;
+
+    if (k->args.words_n == 1)
+        return change(k, request);
+    if (request.kind == COMMAND_KIND_RM || request.kind == COMMAND_KIND_STOP)
+        order_users_first(k);
+    request.cascade = args_has(&k->args, FLAG_CASCADE);
+    for (int i = 0; i < k->args.words_n; i++) {
+        name(&request, kith_word(k, i));
+        int status = submit(k, &request);
+
+        if (status == KITH_DONE)
+            names[wait.names_n++] = request.service;
+        else
+            worst = status;
+    }
+    if (!args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED || !wait.names_n)
+        return worst;
+    int status = wait_for_services(k, &wait, deadline_us);
+
+    if (status == KITH_DONE)
+        kith_tell("completed");
+    return status == KITH_DONE ? worst : status;
+}
+
+/* Of something else than one service. */
+static int ask_change(struct kith *k, struct change request)
+{
+    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS;
+    int status = submit(k, &request);
+
+    if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)
+        return status;
+    status = wait_for_command(k, &request.id, deadline_us);
+    if (status == KITH_DONE)
+        kith_tell("completed");
+    else if (request.kind == COMMAND_KIND_DRAIN)
+        wait_name_instances(k, request.node);
+    return status;
+}
+
+int kith_scale(struct kith *k)
+{
+    uint64_t count;
+
+    if (units_whole(bytes_str(kith_word(k, 1)), &count) || count > UINT32_MAX)
+        return kith_usage(k, "'%s' is not a count: give a whole number, such as `kith scale %s 3`",
+                          kith_word(k, 1), kith_word(k, 0));
+    return change(k, (struct change){.kind = COMMAND_KIND_SCALE, .count = (uint32_t)count});
+}
+
+int kith_stop(struct kith *k)
+{
+    bool all = args_has(&k->args, FLAG_ALL);
+
+    if (all == (k->args.words_n > 0))
+        return kith_usage(k, "name the services to stop, or stop the whole cluster with --all");
+    if (all && batch_has_terms(k))
+        return kith_usage(k, "--expect, --depends and --deadline cannot be used with --all");
+    if (all)
+        return halt_all(k);
+    if (args_has(&k->args, FLAG_KEEP_DAEMONS))
+        return kith_usage(k, "--keep-daemons requires --all");
+    return change_all(k, (struct change){.kind = COMMAND_KIND_STOP});
+}
+
+int kith_start(struct kith *k)
+{
+    return change_all(k, (struct change){.kind = COMMAND_KIND_START});
+}
+
+int kith_restart(struct kith *k)
+{
+    bool empty = args_has(&k->args, FLAG_EMPTY);
+
+    if (empty && !strchr(kith_word(k, 0), '/'))
+        return kith_usage(k, "--empty requires a single slot, such as %s/0", kith_word(k, 0));
+    return change_all(k, (struct change){.kind = COMMAND_KIND_RESTART, .empty = empty});
+}
+
+int kith_rollback(struct kith *k)
+{
+    struct change request = {.kind = COMMAND_KIND_ROLLBACK,
+                             .with_data = args_has(&k->args, FLAG_WITH_DATA)};
+    const char *version = kith_word(k, 1);
+    int status;
+
+    if (!version && !request.with_data)
+        return change(k, request);
+    if (version &&
+        (ulid_parse(&request.version, bytes_str(version)) != 0 || ulid_is_zero(&request.version)))
+        return kith_usage(k, "VERSION is an id that `kith rollout %s` lists", kith_word(k, 0));
+    const struct rollout *rollout =
+        ask(k, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str(kith_word(k, 0))}, WIRE_ROLLOUT,
+            &status);
+
+    if (rollout && request.with_data && !rollout->with_data)
+        return kith_failed("this host runs a release without snapshots: upgrade it");
+    if (rollout && !rollout->by_version)
+        return kith_failed(
+            "this host runs a release that can only roll back one version: upgrade it");
+    return rollout ? change(k, request) : status;
+}
+
+int kith_rm(struct kith *k)
+{
+    return change_all(k, (struct change){.kind = COMMAND_KIND_RM,
+                                         .force = args_has(&k->args, FLAG_FORCE),
+                                         .purge = args_has(&k->args, FLAG_PURGE)});
+}
+
+int kith_rename(struct kith *k)
+{
+    return ask_change(k, (struct change){.kind = COMMAND_KIND_RENAME,
+                                         .service = bytes_str(kith_word(k, 0)),
+                                         .name = bytes_str(kith_word(k, 1))});
+}
+
+int kith_registry_collect(struct kith *k)
+{
+    return ask_change(k, (struct change){.kind = COMMAND_KIND_COLLECT});
+}
+
+int kith_registry_migrate(struct kith *k)
+{
+    return ask_change(k, (struct change){.kind = COMMAND_KIND_MIGRATE});
+}
+
+int kith_data(struct kith *k)
+{
+    struct change drop = {.kind = COMMAND_KIND_DROP_DATA};
+    const char *service = kith_word(k, 0);
+    struct get_data request = {.service = bytes_str(service ? service : "")};
+    const char *lineage = k->args.text[FLAG_REMOVE];
+
+    if (!lineage)
+        return ask_and_show(k, WIRE_GET_DATA, &request, WIRE_DATA_LIST, VIEW_LIST);
+    if (!service)
+        return kith_usage(k, "name the service: `kith data SERVICE --remove LINEAGE`");
+    if (ulid_parse(&drop.data, bytes_str(lineage)))
+        return kith_usage(k,
+                          "'%s' is not a lineage: a lineage has 26 characters, as `kith data %s` "
+                          "prints them",
+                          lineage, service);
+    return change(k, drop);
+}
+
+int kith_move(struct kith *k)
+{
+    struct change request = {.kind = COMMAND_KIND_MOVE, .empty = args_has(&k->args, FLAG_EMPTY)};
+    const char *node = kith_word(k, 1);
+
+    name(&request, kith_word(k, 0));
+    request.node = bytes_str(node ? node : "");
+    return ask_change(k, request);
+}
+
+int kith_drain(struct kith *k)
+{
+    return ask_change(
+        k, (struct change){.kind = COMMAND_KIND_DRAIN, .node = bytes_str(kith_word(k, 0))});
+}
+
+int kith_undrain(struct kith *k)
+{
+    return ask_change(
+        k, (struct change){.kind = COMMAND_KIND_UNDRAIN, .node = bytes_str(kith_word(k, 0))});
+}
+
+int kith_rebalance(struct kith *k)
+{
+    return ask_change(k, (struct change){.kind = COMMAND_KIND_REBALANCE});
+}
+
+int kith_undo(struct kith *k)
+{
+    struct change request = {.kind = COMMAND_KIND_UNDO};
+    const char *text = kith_word(k, 0);
+    char *end;
+
+    request.force = args_has(&k->args, FLAG_FORCE);
+    if (ulid_parse(&request.command, bytes_str(text)) == 0)
+        return ask_change(k, request);
+    request.conflict = strtoull(text, &end, 16);
+    if (strlen(text) != 16 || *end)
+        return kith_usage(
+            k,
+            "'%s' is not a command or conflict id: give one that `kith commands` or `kith "
+            "conflicts` prints",
+            text);
+    return ask_change(k, request);
+}

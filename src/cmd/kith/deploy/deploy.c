@@ -1,0 +1,183 @@
+/* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait. */
+#include "cmd/kith/ask.h"
+#include "cmd/kith/deploy/compose.h"
+#include "cmd/kith/deploy/deploy_clone.h"
+#include "cmd/kith/deploy/deploy_images.h"
+#include "cmd/kith/deploy/deploy_wait.h"
+#include "cmd/kith/deploy/digests.h"
+#include "cmd/kith/deploy/docker_volumes.h"
+#include "cmd/kith/deploy/stacks.h"
+#include "cmd/kith/deploy/upload.h"
+#include "cmd/kith/object.h"
+#include "compose/deployment.h"
+#include "compose/origin.h"
+#include "wire/ingress_names.h"
+#include "wire/text.h"
+
+#define NOT_DEPLOYED "nothing was deployed"
+
+struct deploying {
+    struct arena mem; /* k->mem is reset between requests */
+    struct compose_context c;
+    struct compose_project project;
+    struct translate_options options;
+    struct translated services;
+    struct deploy_images images;
+    struct get_plan request;
+};
+
+/* Everything that needs neither a registry nor a cluster comes first, so that errors in the files show at once. */
+static int load(struct kith *k, struct deploying *d)
+{
+    struct compose_options options = compose_options_of(k, &d->mem);
+
+    if (args_has(&k->args, FLAG_BUILD) && args_has(&k->args, FLAG_NO_BUILD))
+        return kith_usage(k, "--build and --no-build exclude each other");
+    if (args_has(&k->args, FLAG_CLONE_FROM) && args_has(&k->args, FLAG_IMPORT_VOLUMES))
+        return kith_usage(k, "--clone-from and --import-volumes exclude each other");
+    d->options = compose_translate_options_of(k);
+    d->options.building = args_has(&k->args, FLAG_BUILD)      ? BUILDING_ALWAYS
+                          : args_has(&k->args, FLAG_NO_BUILD) ? BUILDING_NEVER
+                                                              : BUILDING_BY_POLICY;
+    if (compose_load(&d->project, &d->c, &options))
+        (void)compose_translate(&d->services, &d->c, &d->project, &d->options);
+    return compose_report(&d->c, NOT_DEPLOYED);
+}
+
+static int pack_local_files(struct kith *k, const struct deploying *d)
+{
+    for (const struct local_mount *m = d->services.local; m; m = m->next) {
+        if (upload_mount(k, m->mount, m->path, m->owner))
+            return KITH_FAILED;
+    }
+    for (uint32_t i = 0; i < k->args.list_n[FLAG_SYNC]; i++) {
+        if (upload_mark_sync(k, k->args.list[FLAG_SYNC][i]))
+            return KITH_FAILED;
+    }
+    upload_keep_seeds(k);
+    return KITH_DONE;
+}
+
+static int prepare(struct kith *k, struct deploying *d)
+{
+    struct deployment *deployment = &d->request.deployment;
+    int status;
+    const struct stack_list *found =
+        ask(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(d->project.name)}, WIRE_STACK_LIST,
+            &status);
+
+    if (!found)
+        return status;
+    struct compose_resolver resolver = {.run = digests_resolve,
+                                        .arg = &(struct digests_for){k, bytes_str(d->project.name)},
+                                        .deployed = found->stacks_n ? found->stacks : NULL,
+                                        .pushed = d->images.pushed,
+                                        .now_ms = ask_wall_ms(),
+                                        .pull = args_has(&k->args, FLAG_PULL)};
+
+    (void)compose_resolve(&d->services, &d->c, &d->project, &d->options, &resolver);
+    if (compose_report(&d->c, NOT_DEPLOYED) || pack_local_files(k, d))
+        return KITH_FAILED;
+    (void)compose_deployment(&d->request, &d->c, &d->project, &d->services, &d->options);
+    deployment->origin = wire_text_make(&d->mem, bytes_str(compose_origin(&d->project, &d->mem)),
+                                        DEPLOYMENT_ORIGIN_MAX);
+    deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
+    deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
+    return compose_report(&d->c, NOT_DEPLOYED);
+}
+
+static bool changes_reservations(const struct plan_step *step)
+{
+    for (uint32_t i = 0; i < step->changes_n; i++) {
+        if (bytes_equal_str(step->changes[i], "resources"))
+            return true;
+    }
+    return false;
+}
+
+/* With -o json, a real deploy prints only its result. */
+static int show_plan(struct kith *k, const struct deploying *d)
+{
+    const struct tree *note;
+    int status;
+    const struct deploy_plan *plan = ask(k, WIRE_GET_PLAN, &d->request, WIRE_DEPLOY_PLAN, &status);
+
+    if (!plan)
+        return status;
+    if (!object_wanted(k) || args_has(&k->args, FLAG_DRY_RUN))
+        (void)view_answer(&k->out, WIRE_DEPLOY_PLAN, plan, kith_style(k, VIEW_LIST));
+    status = kith_print(k);
+    TREE_EACH (note, d->services.notes)
+        kith_tell("note: %s", note->key);
+    for (uint32_t i = 0; i < plan->steps_n; i++) {
+        if (changes_reservations(&plan->steps[i]))
+            kith_tell("note: " BYTES_FMT
+                      ": running replicas may stay on their hosts, even if the new "
+                      "reservation does not fit there; `kith why` warns of overcommitted memory",
+                      BYTES_ARG(plan->steps[i].service));
+        if (plan->steps[i].action == PLAN_ACTION_ORPHAN)
+            kith_tell("warning: " BYTES_FMT
+                      " is no longer in the file; --remove-orphans removes it",
+                      BYTES_ARG(plan->steps[i].service));
+    }
+    return status;
+}
+
+static void tell_ingress_names(const struct service_spec *specs, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        for (uint32_t k = 0; k < ingress_names_count(&specs[i].mesh); k++)
+            kith_tell(BYTES_FMT " has the ingress name " BYTES_FMT
+                                "; `kith certs` shows whether it resolves and has a certificate",
+                      BYTES_ARG(specs[i].stack.service),
+                      BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host));
+    }
+}
+
+static int commit(struct kith *k, struct deploying *d)
+{
+    struct apply request = {.id = ask_fresh_id(),
+                            .specs = d->services.specs,
+                            .specs_n = d->services.count,
+                            .deployment = &d->request.deployment};
+    int status = ask_ack(k, &request.ack);
+
+    if (status == KITH_DONE)
+        status = deploy_images_push(k, &d->images);
+    if (status == KITH_DONE)
+        status = upload_finish(k);
+    if (status == KITH_DONE)
+        status = upload_sync(k);
+    d->images.work.interrupted = NULL; /* from here on, the deploy goes on without this process */
+    if (status || !ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+        return status;
+    kith_tell("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
+    if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
+        return KITH_DONE;
+    status = deploy_wait(k, d->request.deployment.stack, request.specs, request.specs_n);
+    if (status == KITH_DONE)
+        tell_ingress_names(request.specs, request.specs_n);
+    return status;
+}
+
+int kith_deploy(struct kith *k)
+{
+    struct deploying d = {.c.mem = &d.mem};
+    int status = load(k, &d);
+
+    if (status == KITH_DONE)
+        status = deploy_images_build(k, &d.images, bytes_str(d.project.name), &d.services);
+    if (status == KITH_DONE)
+        status = prepare(k, &d);
+    if (status == KITH_DONE)
+        status = show_plan(k, &d);
+    if (status == KITH_DONE && args_has(&k->args, FLAG_CLONE_FROM))
+        status = deploy_clone(k, d.project.name, d.services.specs, d.services.count);
+    else if (status == KITH_DONE)
+        status = docker_volumes_settle(k, d.services.specs, d.services.count);
+    if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
+        status = commit(k, &d);
+    image_work_deinit(&d.images.work);
+    arena_deinit(&d.mem);
+    return status;
+}

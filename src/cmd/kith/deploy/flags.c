@@ -1,0 +1,374 @@
+/* `kith flag`: feature flags. A verb that changes a part of one reads it, changes it here, and puts all of it. */
+#include "cmd/kith/ask.h"
+#include "cmd/kith/deploy/files.h"
+#include "flags/flag_check.h"
+#include "flags/flag_pack.h"
+#include "spec/flag_file.h"
+#include "spec/flag_text.h"
+#include "view/flag_fields.h"
+#include "view/safe.h"
+#include "view/view_yaml.h"
+
+#include <string.h>
+
+#define STEP_MAX_MS (30 * 24 * 60 * 60 * INT64_C(1000))
+
+static bool for_people(const struct kith *k)
+{
+    return k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
+}
+
+/* `name` NULL: all. */
+static const struct flag_list *fetch(struct kith *k, const char *name, int *ret_status)
+{
+    if (name && !flag_is_name(bytes_str(name))) {
+        *ret_status = kith_usage(k, FLAG_NAME_RULE);
+        return NULL;
+    }
+    return ask(k, WIRE_GET_FLAGS, &(struct get_flags){.name = bytes_str(name ? name : "")},
+               WIRE_FLAG_LIST, ret_status);
+}
+
+static int show(struct kith *k, const char *name)
+{
+    int status;
+    const struct flag_list *list = fetch(k, name, &status);
+
+    if (!list)
+        return status;
+    if (args_has(&k->args, FLAG_FILE))
+        flag_file_write(&k->out, list);
+    else if (for_people(k) && !list->flags_n)
+        kith_tell("there are no flags that you may read: `kith flag set NAME VALUE` creates one");
+    else if (for_people(k) && name)
+        flag_fields_show(&k->out, list->flags);
+    else
+        view_answer(&k->out, WIRE_FLAG_LIST, list, kith_style(k, name ? VIEW_ONE : VIEW_LIST));
+    return kith_print(k);
+}
+
+int kith_flag_show(struct kith *k)
+{
+    return show(k, kith_word(k, 0));
+}
+
+/* What follows KEY= in the word; NULL: it begins otherwise. */
+static const char *value_of(const char *word, const char *key)
+{
+    size_t len = strlen(key);
+
+    return strncmp(word, key, len) == 0 && word[len] == '=' ? word + len + 1 : NULL;
+}
+
+/* ---- one user's value ---- */
+
+static int print_choice(struct kith *k, struct flag_words words, const struct flag_asker *who)
+{
+    char text[FLAG_VALUE_TEXT_MAX + 1];
+    struct flag_choice choice;
+
+    if (!flag_choose(words, who, &choice))
+        return kith_failed("the flag cannot be read");
+    flag_copy_text(words, &choice, text, sizeof(text));
+    json_t *json = flag_fields_choice(bytes_str(kith_word(k, 0)), &choice, bytes_str(text));
+
+    if (for_people(k))
+        safe_lines(&k->out, bytes_str(text));
+    else if (k->args.format == VIEW_JSON)
+        view_json_write(&k->out, json, JSON_INDENT(2));
+    else
+        view_yaml_write(&k->out, json, /* indent= */ 0);
+    if (k->args.format == VIEW_WIDE)
+        buf_printf(&k->out, " (%s)", json_string_value(json_object_get(json, "variant")));
+    buf_str(&k->out, k->args.format == VIEW_YAML ? "" : "\n");
+    json_decref(json);
+    return kith_print(k);
+}
+
+int kith_flag_get(struct kith *k)
+{
+    struct flag_asker who = {.user = "", .service = "", .now_ms = ask_wall_ms()};
+    const char *host = NULL, *word, *text, *wrong = NULL;
+    int status;
+
+    for (int i = 1; (word = kith_word(k, i)) != NULL; i++) {
+        if ((text = value_of(word, "user")) != NULL)
+            who.user = text;
+        else if ((text = value_of(word, "service")) != NULL)
+            who.service = text;
+        else if ((text = value_of(word, "host")) != NULL)
+            host = text;
+        else if ((text = value_of(word, "at")) != NULL)
+            wrong = flag_text_time(bytes_str(text), &who.now_ms);
+        else
+            wrong = "expected user=ID, service=NAME, host=NAME or at=TIME";
+        if (wrong)
+            return kith_usage(k, "%s: %s", word, wrong);
+    }
+    who.user_len = strlen(who.user);
+    who.service_len = strlen(who.service);
+    const struct flag_list *list = fetch(k, kith_word(k, 0), &status);
+
+    if (!list || !list->flags_n)
+        return list ? kith_failed(
+                          "there is no such flag, or you may not read it: `kith whoami` shows "
+                          "your permissions")
+                    : status;
+    return print_choice(k,
+                        flag_pack(&list->flags->spec, &list->flags->progress,
+                                  host ? bytes_str(host) : list->host, &k->mem),
+                        &who);
+}
+
+/* ---- changes ---- */
+
+/* The flag that the first word names. `ret_new` NULL: it must be there. */
+static int load(struct kith *k, struct flag_spec *ret, bool *ret_new)
+{
+    struct bytes name = bytes_str(kith_word(k, 0));
+    int status = KITH_DONE;
+
+    if (!flag_is_name(name))
+        return kith_usage(k, FLAG_NAME_RULE);
+    const struct flag_list *list = fetch(k, ret_new ? NULL : kith_word(k, 0), &status);
+
+    if (!list)
+        return status;
+    *ret = (struct flag_spec){.name = name};
+    for (uint32_t i = 0; i < list->flags_n; i++) {
+        const struct flag_info *info = &list->flags[i];
+
+        if (!bytes_equal(info->spec.name, name))
+            continue;
+        *ret = info->spec;
+        /* What all users get by now is what the next change starts from. */
+        if (info->progress.phase == FLAG_PHASE_COMPLETE && ret->trial.values_n) {
+            ret->value = ret->trial.values[0];
+            ret->trial = (struct flag_trial){0};
+        }
+        return KITH_DONE;
+    }
+    if (ret_new)
+        *ret_new = true;
+    return KITH_DONE;
+}
+
+static int put(struct kith *k, const struct flag_spec *spec, bool anew)
+{
+    struct put_flags request = {.flags = spec, .flags_n = 1, .anew = anew};
+    struct wire_error err;
+    int status;
+
+    if (wire_check(&flag_spec_struct, spec, &err))
+        return kith_usage(k, "%s: %s", err.field, err.why);
+    const char *wrong = flag_check(spec);
+
+    if (wrong)
+        return kith_usage(k, "%s", wrong);
+    return ask(k, WIRE_PUT_FLAGS, &request, WIRE_DONE, &status) ? show(k, kith_word(k, 0)) : status;
+}
+
+static int read_value(struct kith *k, const char *word, enum flag_kind kind, struct flag_value *ret)
+{
+    const char *wrong = kind == FLAG_KIND_OBJECT ? flag_text_fault(word, &k->mem) : NULL;
+
+    if (!wrong)
+        wrong = flag_text_value(flag_text_node(word, &k->mem), kind, ret, &k->mem);
+    return wrong ? kith_usage(k, "%.60s: %s", word, wrong) : KITH_DONE;
+}
+
+/* Adds those with commas between to the list. */
+static const char *read_names(const char *text, const struct bytes **list, uint32_t *n,
+                              struct arena *mem)
+{
+    struct bytes *names = arena_array(mem, *n + strlen(text) + 1, sizeof(*names));
+    uint32_t before = *n;
+
+    if (before)
+        memcpy(names, *list, before * sizeof(*names));
+    for (size_t len; *text; text += len + (text[len] == ',')) {
+        text += strspn(text, " ");
+        len = strcspn(text, ",");
+        size_t kept = len;
+
+        while (kept && text[kept - 1] == ' ')
+            kept--;
+        if (kept)
+            names[(*n)++] = bytes_of(text, kept);
+    }
+    *list = names;
+    return *n > before ? NULL : "name at least one";
+}
+
+static const char *read_setting(const char *word, struct flag_spec *spec, struct flag_rule *r,
+                                struct arena *mem)
+{
+    const char *text;
+
+    if ((text = value_of(word, "users")) || (text = value_of(word, "user")))
+        return read_names(text, &r->users, &r->users_n, mem);
+    if ((text = value_of(word, "services")) || (text = value_of(word, "service")))
+        return read_names(text, &r->services, &r->services_n, mem);
+    if ((text = value_of(word, "hosts")) || (text = value_of(word, "host")))
+        return read_names(text, &r->hosts, &r->hosts_n, mem);
+    if ((text = value_of(word, "share")))
+        return flag_text_share(bytes_str(text), &r->ppm);
+    if ((text = value_of(word, "from")))
+        return flag_text_time(bytes_str(text), &r->from_ms);
+    if ((text = value_of(word, "until")))
+        return flag_text_time(bytes_str(text), &r->until_ms);
+    if ((text = value_of(word, "type")))
+        return flag_text_kind(bytes_str(text), &spec->kind);
+    if (!(text = value_of(word, "about")))
+        return "expected users=, services=, hosts=, share=, from=, until=, type= or about=";
+    spec->about = bytes_str(text);
+    return NULL;
+}
+
+static bool same_names(const struct bytes *a, uint32_t a_n, const struct bytes *b, uint32_t b_n)
+{
+    uint32_t i = 0;
+
+    while (i < a_n && i < b_n && bytes_equal(a[i], b[i]))
+        i++;
+    return i == a_n && i == b_n;
+}
+
+/* A new one says the same of the same users, or is the same rule with another share. */
+static bool replaces(const struct flag_rule *a, const struct flag_rule *b)
+{
+    return same_names(a->users, a->users_n, b->users, b->users_n) &&
+           same_names(a->services, a->services_n, b->services, b->services_n) &&
+           same_names(a->hosts, a->hosts_n, b->hosts, b->hosts_n) && a->from_ms == b->from_ms &&
+           a->until_ms == b->until_ms &&
+           ((!a->ppm && !b->ppm) || bytes_equal(a->value.text, b->value.text));
+}
+
+static void add_rule(struct flag_spec *spec, const struct flag_rule *rule, struct arena *mem)
+{
+    struct flag_rule *rules = arena_array(mem, spec->rules_n + 1, sizeof(*rules));
+    uint32_t n = 0;
+
+    rules[n++] = *rule;
+    for (uint32_t i = 0; i < spec->rules_n; i++) {
+        if (!replaces(rule, &spec->rules[i]))
+            rules[n++] = spec->rules[i];
+    }
+    spec->rules = rules;
+    spec->rules_n = n;
+}
+
+int kith_flag_set(struct kith *k)
+{
+    struct flag_spec spec = {0};
+    struct flag_rule rule = {0};
+    bool is_new = false;
+    int status = load(k, &spec, &is_new);
+
+    if (status)
+        return status;
+    if (is_new) /* JSON with a mistake in it is not meant as a string */
+        spec.kind = strspn(kith_word(k, 1), "{[")
+                        ? FLAG_KIND_OBJECT
+                        : flag_text_guess(flag_text_node(kith_word(k, 1), &k->mem));
+    for (int i = 2; kith_word(k, i); i++) {
+        const char *wrong = read_setting(kith_word(k, i), &spec, &rule, &k->mem);
+
+        if (wrong)
+            return kith_usage(k, "%s: %s", kith_word(k, i), wrong);
+    }
+    status = read_value(k, kith_word(k, 1), spec.kind, &rule.value);
+    if (status)
+        return status;
+    if (!flag_rule_has_condition(&rule)) {
+        spec.value = rule.value;
+        spec.trial = (struct flag_trial){0};
+    } else if (is_new) {
+        return kith_failed(
+            "there is no flag %s: set its default value first, with `kith flag set %s VALUE`",
+            kith_word(k, 0), kith_word(k, 0));
+    } else {
+        add_rule(&spec, &rule, &k->mem);
+    }
+    return put(k, &spec, /* anew= */ false);
+}
+
+int kith_flag_reset(struct kith *k)
+{
+    struct flag_spec spec = {0};
+    int status = load(k, &spec, /* ret_new= */ NULL);
+
+    if (status == KITH_DONE && kith_word(k, 1))
+        status = read_value(k, kith_word(k, 1), spec.kind, &spec.value);
+    spec.rules_n = 0;
+    spec.trial = (struct flag_trial){0};
+    return status ? status : put(k, &spec, /* anew= */ false);
+}
+
+int kith_flag_rollout(struct kith *k)
+{
+    uint32_t steps[FLAG_TRIAL_STEPS_MAX_ITEMS];
+    struct flag_spec spec = {0};
+    struct flag_value value;
+    int status = load(k, &spec, /* ret_new= */ NULL);
+
+    if (status || (status = read_value(k, kith_word(k, 1), spec.kind, &value)) != KITH_DONE)
+        return status;
+    spec.trial = flag_text_rollout(&value);
+    for (uint32_t n = 0; kith_word(k, (int)n + 2); spec.trial.steps_n = ++n) {
+        const char *wrong = flag_text_share(bytes_str(kith_word(k, (int)n + 2)), &steps[n]);
+
+        if (wrong)
+            return kith_usage(k, "%s: %s", kith_word(k, (int)n + 2), wrong);
+        spec.trial.steps = steps;
+    }
+    if (k->args.number[FLAG_FOR] > STEP_MAX_MS)
+        return kith_usage(k, "--for: a step lasts at most 30d");
+    if (args_has(&k->args, FLAG_FOR))
+        spec.trial.every_ms = (uint32_t)k->args.number[FLAG_FOR];
+    if (args_has(&k->args, FLAG_FORCE))
+        spec.trial.reports = 0;
+    return put(k, &spec, /* anew= */ true);
+}
+
+int kith_flag_experiment(struct kith *k)
+{
+    struct flag_value values[FLAG_ARMS];
+    struct flag_spec spec = {0};
+    uint32_t ppm = FLAG_PPM, n = 0;
+    int status = load(k, &spec, /* ret_new= */ NULL);
+
+    for (int i = 1; status == KITH_DONE && kith_word(k, i); i++) {
+        const char *share = value_of(kith_word(k, i), "share");
+        const char *wrong = share ? flag_text_share(bytes_str(share), &ppm) : NULL;
+
+        if (wrong)
+            return kith_usage(k, "%s: %s", kith_word(k, i), wrong);
+        if (!share && n++ < FLAG_ARMS)
+            status = read_value(k, kith_word(k, i), spec.kind, &values[n - 1]);
+    }
+    if (status)
+        return status;
+    if (n < 2 || n > FLAG_ARMS)
+        return kith_usage(k, "an experiment has two to four values");
+    spec.trial = (struct flag_trial){.values = values, .values_n = n, .steps = &ppm, .steps_n = 1};
+    return put(k, &spec, /* anew= */ true);
+}
+
+int kith_flag_apply(struct kith *k)
+{
+    struct put_flags request;
+    int status = files_read_other(kith_word(k, 0), flag_file_read, &request, &k->mem,
+                                  "the flags were not changed");
+
+    return status ? status : ask_and_show(k, WIRE_PUT_FLAGS, &request, WIRE_DONE, VIEW_ONE);
+}
+
+int kith_flag_rm(struct kith *k)
+{
+    struct drop_flag request = {.name = bytes_str(kith_word(k, 0))};
+
+    if (!flag_is_name(request.name))
+        return kith_usage(k, FLAG_NAME_RULE);
+    return ask_and_show(k, WIRE_DROP_FLAG, &request, WIRE_DONE, VIEW_ONE);
+}

@@ -1,0 +1,141 @@
+/* `kith import compose`: a Compose file as a service file. */
+#include "cmd/kith/deploy/compose.h"
+#include "compose/deployment.h"
+#include "compose/flat.h"
+#include "compose/unseal.h"
+#include "image/image_inspect.h"
+#include "spec/service_file.h"
+#include "spec/service_write.h"
+#include "view/safe.h"
+
+#define NOT_IMPORTED "this cannot be imported"
+/* The import works without the images, so it does not wait long for a registry. */
+#define INSPECT_TIMEOUT_S 5
+
+static struct image_facts *inspect_images(const struct compose_project *project, uint32_t *ret_n,
+                                          struct arena *mem)
+{
+    const struct tree *services = tree_get(project->model, "services"), *service;
+    struct image_facts *images = arena_array(mem, services->count, sizeof(*images));
+    struct buf why = {0};
+
+    *ret_n = 0;
+    TREE_EACH (service, services) {
+        const char *reference = tree_text(service, "image");
+        uint32_t i = 0;
+
+        while (i < *ret_n && !bytes_equal_str(images[i].reference, reference))
+            i++;
+        if (i == *ret_n && *reference)
+            images[(*ret_n)++].reference = bytes_str(reference);
+    }
+    (void)image_inspect(images, *ret_n, INSPECT_TIMEOUT_S, mem,
+                        &why); /* the notes name the failures */
+    buf_deinit(&why);
+    return images;
+}
+
+/* In the file as a comment, and on stderr. */
+static void write_note(struct kith *k, const char *note)
+{
+    buf_str(&k->out, "# ");
+    safe_line(&k->out, bytes_str(note));
+    buf_byte(&k->out, '\n');
+    kith_tell("%s", note);
+}
+
+/* The result has to be a valid service file: its errors would be those of `kith apply`. */
+static int check_result(const struct kith *k, struct arena *mem)
+{
+    struct spec_errors errors;
+    struct service_file file;
+    struct buf report = {0};
+
+    spec_errors_init(&errors, "the generated service file", buf_bytes(&k->out), mem);
+    int rc = service_file_read(&file, buf_bytes(&k->out), mem, &errors);
+
+    if (rc) {
+        spec_errors_print(&errors, &report);
+        kith_failed(NOT_IMPORTED " as it is\n%s", buf_cstr(&report));
+    }
+    buf_deinit(&report);
+    return rc ? KITH_FAILED : KITH_DONE;
+}
+
+static int print_services(struct kith *k, const struct service_spec *specs, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        buf_str(&k->out, i ? "---\n" : "");
+        service_write(&k->out, &specs[i]);
+    }
+    return check_result(k, &k->mem) ? KITH_FAILED : kith_print(k);
+}
+
+/* The images are required here: without its VOLUME, a database would lose its data. */
+static int import_stack(struct kith *k, const struct compose_options *options)
+{
+    struct translate_options translation = compose_translate_options_of(k);
+    struct compose_context c = {.mem = &k->mem};
+    struct translated services = {0};
+    struct compose_project project;
+    const struct tree *note;
+
+    if (compose_load(&project, &c, options) &&
+        compose_translate(&services, &c, &project, &translation))
+        (void)compose_resolve(&services, &c, &project, &translation,
+                              &(struct compose_resolver){.run = compose_inspect, .arg = k});
+    const struct tree *tasks =
+        c.errors_n ? NULL : compose_unseal(&services, &c, options->working_directory);
+
+    if (compose_report(&c, NOT_IMPORTED))
+        return KITH_FAILED;
+    write_note(
+        k,
+        "variables and arguments are plain text here, including the passwords of .env: move those to secrets");
+    if (services.local)
+        write_note(k, "relative paths are those of the working directory: save this file there");
+    TREE_EACH (note, services.notes)
+        write_note(k, note->key);
+    TREE_EACH (note, tasks)
+        write_note(k, note->text);
+    return print_services(k, services.specs, services.count);
+}
+
+static int import_flat(struct kith *k, const struct compose_options *options)
+{
+    struct compose_context c = {.mem = &k->mem};
+    struct flat_services services = {0};
+    struct compose_project project;
+    const struct tree *note;
+    uint32_t images_n;
+
+    if (compose_load(&project, &c, options)) {
+        const struct image_facts *images = inspect_images(&project, &images_n, &k->mem);
+
+        (void)compose_flatten(&services, &c, &project, images, images_n);
+    }
+    if (compose_report(&c, NOT_IMPORTED))
+        return KITH_FAILED;
+    write_note(
+        k, arena_printf(&k->mem,
+                        "the services of %s get the host's network and no prefix: all their "
+                        "ports are reachable from outside, and their names must be unique in the "
+                        "cluster. `kith deploy` has neither limit, nor has this command with "
+                        "--stack NAME",
+                        project.name));
+    TREE_EACH (note, services.notes)
+        write_note(k, note->key);
+    return print_services(k, services.specs, services.count);
+}
+
+int kith_import_compose(struct kith *k)
+{
+    struct compose_options options = compose_options_of(k, &k->mem);
+
+    options.paths = (struct compose_list){k->args.words, (uint32_t)k->args.words_n};
+    if (options.name)
+        return import_stack(k, &options);
+    if (args_has(&k->args, FLAG_IGNORE) || args_has(&k->args, FLAG_PUBLISH))
+        return kith_usage(k, "--ignore and --publish need --stack");
+    return import_flat(k, &options);
+}

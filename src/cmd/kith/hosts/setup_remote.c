@@ -1,0 +1,239 @@
+/* `kith setup USER@HOST...`, and `kith remote`, which it runs on the hosts. */
+#include "base/ipaddr.h"
+#include "client/address.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/connect.h"
+#include "cmd/kith/hosts/setup.h"
+#include "cmd/kith/issue.h"
+#include "cmd/kith/object.h"
+#include "remote/bind_choice.h"
+#include "remote/port_check.h"
+#include "remote/provision.h"
+#include "remote/ssh_tunnel.h"
+#include "view/safe.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define HEALTH_MS 60000
+#define TOKEN_MS  INT64_C(86400000)
+
+static const char *const actions[] = {[PROVISION_UNCHANGED] = "unchanged",
+                                      [PROVISION_JOINED] = "joined",
+                                      [PROVISION_UPGRADED] = "upgraded",
+                                      [PROVISION_STARTED] = "started"};
+
+struct setup {
+    struct kith *k;
+    struct cluster_keys keys;
+    struct provision provision;
+};
+
+static void progress(const char *line)
+{
+    kith_tell("%s", line);
+}
+
+static const char *cluster_id(struct setup *s)
+{
+    return arena_printf(&s->k->mem, "%s", ulid_text(&s->keys.cluster).s);
+}
+
+static const char *create_keys(void *user)
+{
+    struct setup *s = user;
+
+    if (issue_cluster(s->k, &s->keys))
+        return NULL;
+    kith_tell("back up %s: it has the cluster's keys", s->k->context.directory);
+    return cluster_id(s);
+}
+
+static void token_for_host(void *user, struct buf *out, const struct bytes *seeds, uint32_t seeds_n,
+                           bool founder)
+{
+    const struct setup *s = user;
+    struct token_request request = {
+        .kind = PRINCIPAL_KIND_NODE, .seeds = seeds, .seeds_n = seeds_n, .expires_ms = TOKEN_MS};
+    struct buf encoded = {0};
+
+    if (founder)
+        request.ring_secret = s->keys.ring_secret;
+    issue_token(&encoded, &s->keys, request);
+    token_to_text(out, buf_bytes(&encoded));
+    keys_wipe(encoded.data, encoded.len);
+    keys_wipe(&request, sizeof(request));
+    buf_deinit(&encoded);
+}
+
+static int load_context(struct setup *s)
+{
+    struct kith *k = s->k;
+    const char *name = connect_named_context(k), *base = operator_dir_base(k, &k->mem);
+
+    if (!name && base)
+        name = contexts_current(base, &k->mem);
+    if (!name || strcmp(name, CONTEXTS_LOCAL) == 0)
+        name = "default";
+    if (operator_dir_load_context(k, name, &k->context, /* may_be_new= */ true))
+        return KITH_FAILED;
+    if (!operator_dir_has_cluster(k, k->context.directory))
+        return k->context.hosts_n || connect_named_context(k) || !operator_dir_has_cluster(k, base)
+                   ? KITH_DONE
+                   : kith_failed(
+                         "%s has the keys of a cluster that is in no context. To add hosts to it, run `kith context create default ssh://MEMBER` and copy " OPERATOR_DIR_CLUSTER_FILE
+                         " to %s. To create another cluster, pass --context NAME",
+                         base, k->context.directory);
+    if (operator_dir_read_cluster(k, &s->keys))
+        return KITH_FAILED;
+    if (s->keys.unconfirmed)
+        return kith_failed(
+            "a rotation of the cluster's keys is unfinished: run `kith cluster rotate` first");
+    s->provision.has_keys = true;
+    s->provision.cluster = cluster_id(s);
+    return KITH_DONE;
+}
+
+static int print_result(struct kith *k, const struct provision *p, kith_time took_us)
+{
+    double seconds = (double)took_us / KITH_SEC, apt_seconds = (double)p->apt_us / KITH_SEC;
+    json_t *hosts = json_array();
+
+    for (const struct provision_host *h = p->hosts; h < p->hosts + p->hosts_n; h++) {
+        const struct host_member *m = h->state.self;
+
+        if (!h->is_named || !m)
+            continue;
+        json_array_append_new(hosts, json_pack("{s:s, s:s, s:s, s:s, s:s}", "ssh", h->ssh.address,
+                                               "name", m->name, "address", m->address, "version",
+                                               m->version, "action", actions[h->action]));
+        safe_lines(&k->out,
+                   bytes_str(arena_printf(&k->mem, "%s: %s; member %s at %s, Kith %s\n", h->name,
+                                          actions[h->action], m->name, m->address, m->version)));
+    }
+    buf_printf(&k->out, "Context %s is ready after %.1f s, of which apt took %.1f s.\n",
+               k->context.name, seconds, apt_seconds);
+    if (object_wanted(k)) {
+        buf_reset(&k->out);
+        object_show(k, json_pack("{s:s, s:s?, s:O, s:f, s:f}", "context", k->context.name,
+                                 "cluster", p->cluster, "hosts", hosts, "seconds", seconds,
+                                 "apt_seconds", apt_seconds));
+    }
+    json_decref(hosts);
+    return kith_print(k);
+}
+
+static int run(struct setup *s)
+{
+    struct kith *k = s->k;
+    struct provision *p = &s->provision;
+    kith_time start_us = ask_now();
+    bool is_new = !k->context.hosts_n;
+    bool ok = debs_find(&p->packages, k->args.list[FLAG_PACKAGE], k->args.list_n[FLAG_PACKAGE],
+                        &p->mem, &p->errors);
+
+    for (int i = 0; ok && i < k->args.words_n; i++)
+        ok = provision_add(p, kith_word(k, i));
+    ok = ok && provision_run(p);
+    /* Also after a failure, so that the next command finds the hosts that have joined. */
+    if (is_new && k->context.hosts_n && operator_dir_use_context(k, k->context.name))
+        return KITH_FAILED;
+    if (ok)
+        return print_result(k, p, ask_now() - start_us);
+    return p->errors.len ? kith_failed("%.*s", (int)p->errors.len - 1, buf_cstr(&p->errors))
+                         : KITH_FAILED;
+}
+
+int kith_setup_hosts(struct kith *k)
+{
+    struct setup s = {.k = k};
+
+    s.provision = (struct provision){.context = &k->context,
+                                     .bind = k->args.text[FLAG_BIND],
+                                     .force = args_has(&k->args, FLAG_FORCE),
+                                     .health_us = ask_timeout_ms(k, HEALTH_MS) * KITH_MS,
+                                     .hooks = {progress, create_keys, token_for_host, &s}};
+    if (args_has(&k->args, FLAG_NAME) || args_has(&k->args, FLAG_ADDR))
+        return kith_usage(
+            k,
+            "--name and -a do not apply to USER@HOST: members are named by their hostnames, and --context names the cluster");
+    if (s.provision.bind && !bind_choice_ranges_ok(s.provision.bind))
+        return kith_usage(
+            k, "--bind takes addresses or CIDR ranges, separated by commas, such as 10.0.0.0/24");
+    k->args.given &= ~FLAG_BIT(FLAG_FORCE); /* it skips checks, and must not replace a key */
+    int status = load_context(&s);
+
+    if (status == KITH_DONE)
+        status = run(&s);
+    provision_deinit(&s.provision);
+    keys_wipe(&s.keys, sizeof(s.keys));
+    return status;
+}
+
+/* ---- on a host ---- */
+
+static int dial(struct kith *k)
+{
+    const char *addresses[CONTEXTS_HOSTS_MAX];
+
+    connect_addresses(k, addresses);
+    const char *path =
+        address_ipc_path(addresses[0]) ? address_ipc_path(addresses[0]) : addresses[0];
+    int error = ssh_tunnel_serve(path);
+
+    if (error == EACCES && geteuid() != 0) {
+        execlp("sudo", "sudo", "-n", "kith", "remote", "dial", "-a", path, (char *)NULL);
+        return kith_failed("%s belongs to another user, and sudo is not installed", path);
+    }
+    return error ? kith_failed("kithd is not running (%s: %s)", path, strerror(error)) : KITH_DONE;
+}
+
+/* The input is described in remote/provision.c. */
+static int join(struct kith *k)
+{
+    struct buf input = {0};
+    const char *fields[3] = {0};
+    size_t n = 0;
+
+    buf_reserve(&input, 2 * KEYFILE_MAX_BYTES + 1);
+    input.len = fread(input.data, 1, 2 * KEYFILE_MAX_BYTES, stdin);
+    const char *text = buf_cstr(&input);
+
+    for (size_t at = 0; at < input.len && n < 3; at += strlen(text + at) + 1)
+        fields[n++] = text + at;
+    int status =
+        !feof(stdin) || n < 2 || ipaddr_scope(bytes_str(fields[0])) == IPADDR_INVALID
+            ? kith_failed("the request is not valid: `kith setup USER@HOST` runs this command")
+            : setup_join_remotely(k, fields[0], fields[1], fields[2]);
+
+    keys_wipe(input.data, input.len);
+    buf_deinit(&input);
+    return status;
+}
+
+static int ports(void)
+{
+    struct buf why = {0};
+    int status = port_check_serve(&why) ? KITH_DONE : kith_failed("%s", buf_cstr(&why));
+
+    buf_deinit(&why);
+    return status;
+}
+
+int kith_remote(struct kith *k)
+{
+    const char *step = kith_word(k, 0);
+
+    if (strcmp(step, "dial") == 0)
+        return dial(k);
+    if (strcmp(step, "join") == 0)
+        return join(k);
+    if (strcmp(step, "ports") == 0)
+        return ports();
+    if (strcmp(step, "addresses") != 0)
+        return kith_usage(k, "there is no step '%s'", step);
+    bind_choice_list(&k->out);
+    return kith_print(k);
+}

@@ -1,0 +1,250 @@
+/* `kith alerts`: what is wrong, and what is judged. */
+#include "cmd/kith/ask.h"
+#include "cmd/kith/deploy/files.h"
+#include "spec/alert_file.h"
+#include "spec/units.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- what is wrong ---- */
+
+/* One alert as it was printed: what makes it another is part of the number. */
+static uint64_t stamp(const struct alert_info *a)
+{
+    struct bytes parts[] = {a->id, a->acked_by};
+    uint64_t h = UINT64_C(14695981039346656037); /* FNV-1a */
+
+    for (unsigned p = 0; p < 2; p++) {
+        for (size_t i = 0; i < parts[p].len; i++)
+            h = (h ^ parts[p].data[i]) * UINT64_C(1099511628211);
+        h = (h ^ '/') * UINT64_C(1099511628211);
+    }
+    return (h ^ (uint64_t)a->since_ms ^ (uint64_t)a->over_ms << 1) * UINT64_C(1099511628211) ^
+           (uint64_t)a->silenced_ms;
+}
+
+static int by_number(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return x < y ? -1 : x > y;
+}
+
+struct printed {
+    uint64_t stamps[ALERT_LIST_ALERTS_MAX_ITEMS];
+    uint32_t n;
+};
+
+/* Those that are not as they were printed last. The sum of all others changes too often to be news. */
+static uint32_t pick_news(struct printed *p, const struct alert_list *all, struct alert_info *ret)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < all->alerts_n; i++) {
+        uint64_t own = stamp(&all->alerts[i]);
+
+        if (!bytes_equal_str(all->alerts[i].id, "more") &&
+            !bsearch(&own, p->stamps, p->n, sizeof(own), by_number))
+            ret[n++] = all->alerts[i];
+    }
+    p->n = all->alerts_n;
+    for (uint32_t i = 0; i < all->alerts_n; i++)
+        p->stamps[i] = stamp(&all->alerts[i]);
+    qsort(p->stamps, p->n, sizeof(*p->stamps), by_number);
+    return n;
+}
+
+static int follow(struct kith *k, struct printed *p)
+{
+    static const struct get_alerts request = {.all = true};
+    int status = KITH_DONE;
+
+    while (status == KITH_DONE) {
+        arena_reset(&k->mem);
+        ask_pause();
+        const struct alert_list *all = ask(k, WIRE_GET_ALERTS, &request, WIRE_ALERT_LIST, &status);
+
+        if (!all)
+            return status;
+        struct alert_info *news = arena_array(&k->mem, all->alerts_n, sizeof(*news));
+        struct alert_list list = {.alerts = news, .alerts_n = pick_news(p, all, news)};
+
+        if (!list.alerts_n)
+            continue;
+        view_answer(&k->out, WIRE_ALERT_LIST, &list, kith_style(k, VIEW_MORE));
+        status = kith_print(k);
+    }
+    return status;
+}
+
+int kith_alerts(struct kith *k)
+{
+    static struct printed printed;
+    bool follows = args_has(&k->args, FLAG_FOLLOW);
+    struct get_alerts request = {.all = args_has(&k->args, FLAG_ALL)};
+    int status;
+    const struct alert_list *list = ask(k, WIRE_GET_ALERTS, &request, WIRE_ALERT_LIST, &status);
+
+    if (!list)
+        return status;
+    bool titles = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
+
+    if (!list->alerts_n && titles && !follows)
+        kith_tell("no alerts are firing");
+    else
+        view_answer(&k->out, WIRE_ALERT_LIST, list,
+                    kith_style(k, follows && !titles ? VIEW_MORE : VIEW_LIST));
+    status = kith_print(k);
+    if (!follows || status)
+        return status;
+    /* What was over already is no news. */
+    list = ask(k, WIRE_GET_ALERTS, &(struct get_alerts){.all = true}, WIRE_ALERT_LIST, &status);
+    if (!list)
+        return status;
+    pick_news(&printed, list, arena_array(&k->mem, list->alerts_n, sizeof(struct alert_info)));
+    return follow(k, &printed);
+}
+
+/* ---- what people say to it ---- */
+
+/* Of this machine; root is nobody in particular. */
+static struct bytes own_name(const struct kith *k)
+{
+    const char *names[] = {k->args.text[FLAG_BY], getenv("SUDO_USER"), getenv("USER")};
+
+    for (unsigned i = 0; i < 3; i++) {
+        if (names[i] && *names[i] && (i == 0 || strcmp(names[i], "root") != 0))
+            return bytes_str(names[i]);
+    }
+    return (struct bytes){0};
+}
+
+/* What it says, and what may not be meant so. */
+static int ask_done(struct kith *k, enum wire_kind kind, const void *request)
+{
+    int status;
+    const struct done *done = ask(k, kind, request, WIRE_DONE, &status);
+
+    if (!done)
+        return status;
+    view_answer(&k->out, WIRE_DONE, done, kith_style(k, VIEW_ONE));
+    status = kith_print(k);
+    if (done->warning.len)
+        kith_tell("but " BYTES_FMT, BYTES_ARG(done->warning));
+    return status;
+}
+
+static int mark(struct kith *k, const struct mark_alert *request)
+{
+    return ask_done(k, WIRE_MARK_ALERT, request);
+}
+
+int kith_alerts_ack(struct kith *k)
+{
+    return mark(k, &(struct mark_alert){.ack = bytes_str(kith_word(k, 0)), .by = own_name(k)});
+}
+
+int kith_alerts_silence(struct kith *k)
+{
+    const char *time = kith_word(k, 1), *why = kith_word(k, 2);
+    struct mark_alert request = {.silence = bytes_str(kith_word(k, 0)),
+                                 .why = why ? bytes_str(why) : (struct bytes){0},
+                                 .by = own_name(k)};
+    int64_t for_us = 0;
+
+    if (time && (units_duration_us(bytes_str(time), &for_us) || for_us < KITH_SEC ||
+                 for_us / KITH_MS > UINT32_MAX))
+        return kith_usage(k, "'%s' is not a duration: use 30m, 2h or 7d, up to 49d", time);
+    request.for_ms = (uint32_t)(for_us / KITH_MS);
+    return mark(k, &request);
+}
+
+int kith_alerts_unsilence(struct kith *k)
+{
+    return mark(k, &(struct mark_alert){.end = bytes_str(kith_word(k, 0))});
+}
+
+int kith_alerts_silences(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_SILENCES, &(struct get_silences){0}, WIRE_SILENCE_LIST,
+                        VIEW_LIST);
+}
+
+/* ---- rules ---- */
+
+static int read_rules(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    return alert_file_read(ret, text, mem, errors);
+}
+
+static int load(struct kith *k, struct alert_rules *ret, struct arena *mem)
+{
+    return files_read_other(kith_word(k, 0), read_rules, ret, mem, "the rules were not changed");
+}
+
+static int show_file(struct kith *k)
+{
+    int status;
+    const struct alert_rule_list *list =
+        ask(k, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){.put = true}, WIRE_ALERT_RULE_LIST,
+            &status);
+
+    if (!list)
+        return status;
+    alert_file_write(&k->out, list);
+    return kith_print(k);
+}
+
+static int show_rules(struct kith *k)
+{
+    int status;
+    const struct alert_rule_list *list =
+        ask(k, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){0}, WIRE_ALERT_RULE_LIST, &status);
+
+    if (!list)
+        return status;
+    view_answer(&k->out, WIRE_ALERT_RULE_LIST, list, kith_style(k, VIEW_LIST));
+    status = kith_print(k);
+    for (uint32_t i = 0; i < list->receivers_n && status == KITH_DONE; i++) {
+        const struct alert_receiver *r = &list->receivers[i];
+        struct bytes where = r->mail.len ? r->mail : r->webhook.len ? r->webhook : r->alertmanager;
+        const char *how = r->mail.len      ? "by mail to"
+                          : r->webhook.len ? "at"
+                                           : "the Alertmanager at";
+
+        kith_tell("notifying " BYTES_FMT ", %s " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(r->name), how,
+                  BYTES_ARG(where), r->problem.len ? "; failing: " : "", BYTES_ARG(r->problem));
+    }
+    if (!list->receivers_n && status == KITH_DONE)
+        kith_tell("no notifications are sent: there are no receivers");
+    return status;
+}
+
+int kith_alerts_rules(struct kith *k)
+{
+    struct put_alert_rules request = {0};
+    struct arena mem = {0}; /* the file stays while answers come and go */
+
+    if (!kith_word(k, 0))
+        return args_has(&k->args, FLAG_FILE) ? show_file(k) : show_rules(k);
+    int status = load(k, &request.rules, &mem);
+
+    if (status == KITH_DONE)
+        status = ask_done(k, WIRE_PUT_ALERT_RULES, &request);
+    arena_deinit(&mem);
+    return status;
+}
+
+int kith_alerts_validate(struct kith *k)
+{
+    struct alert_rules rules = {0};
+    int status = load(k, &rules, &k->mem);
+
+    if (status)
+        return status;
+    buf_printf(&k->out, "%s: %u rules, %u receivers, no errors\n", kith_word(k, 0), rules.rules_n,
+               rules.receivers_n);
+    return kith_print(k);
+}

@@ -1,0 +1,208 @@
+#include "cmd/kith/observe/log_sources.h"
+
+#include "base/mem.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/older_daemon.h"
+#include "wire/frame.h"
+
+#include <string.h>
+
+void log_sources_deinit(struct log_sources *s)
+{
+    for (size_t i = 0; i < s->count; i++)
+        log_feed_deinit(&s->items[i].feed);
+    mem_free(s->items);
+    buf_deinit(&s->seen);
+    arena_deinit(&s->mem);
+}
+
+/* NULL: it is refused, for whatever reason. */
+static const void *try_request(struct kith *k, enum wire_kind kind, const void *request,
+                               enum wire_kind expected)
+{
+    struct wire_error err;
+
+    if (wire_check(frame_kind(kind)->type, request, &err))
+        return NULL;
+    struct ask a = ask_once(k, kind, request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+
+    return a.result == KITH_CLIENT_OK && a.kind == expected ? a.answer : NULL;
+}
+
+static const struct instances *list_instances(struct kith *k, const char *service, bool all)
+{
+    return try_request(k, WIRE_GET_INSTANCES, &(struct get_instances){bytes_str(service), all},
+                       WIRE_INSTANCES);
+}
+
+static bool has_source(const struct log_sources *s, const struct ulid *id)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        if (ulid_equal(&s->items[i].info.instance, id))
+            return true;
+    }
+    return false;
+}
+
+static struct log_source *add_source(struct log_sources *s, struct log_info info)
+{
+    s->items = mem_grow(s->items, s->count + 1, sizeof(*s->items));
+    struct log_source *one = &s->items[s->count++];
+
+    info.service = arena_bytes(&s->mem, info.service);
+    info.slot = arena_bytes(&s->mem, info.slot);
+    info.node_name = arena_bytes(&s->mem, info.node_name);
+    *one = (struct log_source){.info = info,
+                               .feed = {.host = info.node_name, .instance = info.instance}};
+    return one;
+}
+
+static void add_instance(struct log_sources *s, const struct instance_info *i)
+{
+    if (has_source(s, &i->id))
+        return;
+    struct log_source *one = add_source(s, (struct log_info){.instance = i->id,
+                                                             .service = i->service,
+                                                             .slot = i->slot,
+                                                             .node_name = i->node_name});
+
+    if (i->state == INSTANCE_STATE_PENDING)
+        one->waits = arena_bytes(&s->mem, i->reason);
+}
+
+static void add_instances(struct log_sources *s, const struct instances *list)
+{
+    for (uint32_t i = 0; list && i < list->instances_n; i++)
+        add_instance(s, &list->instances[i]);
+}
+
+static void warn_of_unsearched(struct log_sources *s, const struct log_list *list, const char *word)
+{
+    for (uint32_t i = 0; i < list->missing_n; i++)
+        kith_tell("warning: " BYTES_FMT " " BYTES_FMT ": output of %s may be missing",
+                  BYTES_ARG(list->missing[i].key), BYTES_ARG(list->missing[i].value), word);
+    if (list->missing_hosts > list->missing_n)
+        kith_tell("warning: %u more hosts could not be searched",
+                  list->missing_hosts - list->missing_n);
+    if (list->omitted)
+        kith_tell("warning: the %u oldest instances of %s are omitted: name a slot", list->omitted,
+                  word);
+    s->incomplete |= list->missing_hosts || list->omitted;
+}
+
+/* Returns what the hosts store; NULL: they could not be asked. */
+static const struct log_list *add_stored(struct kith *k, struct log_sources *s, const char *word)
+{
+    const struct log_list *list =
+        older_daemon_find(k, ask_timeout_ms(k, ASK_TIMEOUT_MS))
+            ? NULL
+            : try_request(k, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word)}, WIRE_LOG_LIST);
+
+    for (uint32_t i = list ? list->logs_n : 0; i-- > 0;) {
+        const struct log_info *log = &list->logs[i];
+
+        if (has_source(s, &log->instance) || (s->until_ms && log->first_ms > s->until_ms) ||
+            (!log->running && log->last_ms < s->since_ms))
+            continue;
+        struct log_source *one = add_source(s, *log);
+
+        one->former = !log->running;
+        one->feed.request = (struct get_logs){.node = log->node, .service = one->info.service};
+    }
+    if (list)
+        warn_of_unsearched(s, list, word);
+    return list;
+}
+
+static void find_of_service(struct kith *k, struct log_sources *s, const char *word,
+                            const struct instances *current)
+{
+    const struct instances *all = list_instances(k, word, /* all= */ true);
+
+    s->has_services = true;
+    for (uint32_t i = 0; all && i < all->instances_n; i++)
+        buf_append(&s->seen, &all->instances[i].id, sizeof(struct ulid));
+    add_instances(s, current);
+    if (s->with_former || (current->instances_n == 0 && !(all && all->instances_n))) {
+        const struct log_list *stored = add_stored(k, s, word);
+
+        if (!stored && s->with_former) {
+            kith_tell(
+                "warning: the host cannot list the former instances of %s: it may run an earlier release",
+                word);
+            s->incomplete = true;
+        }
+        if (!stored)
+            add_instances(s, all);
+    } else if (current->instances_n == 0) {
+        add_instances(s, all);
+    }
+}
+
+/* A slot, or an id or a prefix of one, which the cluster lists. */
+static bool add_listed(struct kith *k, struct log_sources *s, const char *word)
+{
+    const struct logs *probe =
+        try_request(k, WIRE_GET_LOGS,
+                    &(struct get_logs){.instance = bytes_str(word), .tail_bytes = 1}, WIRE_LOGS);
+    const struct instances *all = probe ? list_instances(k, "", /* all= */ true) : NULL;
+
+    for (uint32_t i = 0; all && i < all->instances_n; i++) {
+        if (ulid_equal(&all->instances[i].id, &probe->instance))
+            add_instance(s, &all->instances[i]);
+    }
+    if (probe && !has_source(s, &probe->instance))
+        add_source(s, (struct log_info){.instance = probe->instance});
+    return probe != NULL;
+}
+
+static void find_of_word(struct kith *k, struct log_sources *s, const char *word)
+{
+    const struct instances *current = list_instances(k, word, /* all= */ false);
+
+    if (current) {
+        find_of_service(k, s, word, current);
+        return;
+    }
+    bool listed = add_listed(k, s, word);
+    const struct log_list *stored =
+        !listed || (s->with_former && strchr(word, '/')) ? add_stored(k, s, word) : NULL;
+
+    if (listed || (stored && stored->logs_n))
+        return;
+    struct log_source *one = add_source(s, (struct log_info){.service = bytes_str(word)});
+
+    one->unresolved = true;
+    one->feed.request.instance = one->info.service;
+}
+
+void log_sources_find(struct kith *k, struct log_sources *s)
+{
+    for (uint32_t i = 0; i < s->words_n; i++) {
+        arena_reset(&k->mem);
+        find_of_word(k, s, s->words[i]);
+    }
+}
+
+static bool was_seen(const struct log_sources *s, const struct instance_info *i)
+{
+    for (size_t at = 0; at < s->seen.len; at += sizeof(i->id)) {
+        if (memcmp(s->seen.data + at, &i->id, sizeof(i->id)) == 0)
+            return true;
+    }
+    return false;
+}
+
+void log_sources_update(struct kith *k, struct log_sources *s)
+{
+    for (uint32_t w = 0; w < s->words_n; w++) {
+        arena_reset(&k->mem);
+        add_instances(s, list_instances(k, s->words[w], /* all= */ false));
+        const struct instances *all = list_instances(k, s->words[w], /* all= */ true);
+
+        for (uint32_t i = 0; all && i < all->instances_n; i++) {
+            if (!was_seen(s, &all->instances[i]))
+                add_instance(s, &all->instances[i]);
+        }
+    }
+}
