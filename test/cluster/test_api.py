@@ -324,6 +324,9 @@ def changes_are_those_of_kith(cluster):
     def web():
         return by_name(peer.ask("services"))["web"]
 
+    for path, body in (("/services/web/scale", {}), ("/services/web/scale", {"count": None}), ("/services/web/scale", None),
+                       ("/commands", {"kind": "scale", "service": "web"})):
+        expect("%s to %s" % (body, path), call(peer, "POST", path, body)[0], 400)
     expect("scaled", call(peer, "POST", "/services/web/scale", {"count": 2})[0], 202)
     wait("2 instances", lambda: web()["healthy"] == 2, 30)
     expect("no such service", call(peer, "POST", "/services/none/scale", {"count": 2})[0], 404)

@@ -10,6 +10,28 @@
 
 /* ---- commands ---- */
 
+/* A count that is absent would be read as 0, and stop every instance. */
+static void ask_change(struct exchange *x, const struct change *request)
+{
+    json_t *body = native_body(x);
+    const json_t *count = json_object_get(body, "count");
+
+    if (request->kind == COMMAND_KIND_SCALE && (!count || json_is_null(count)) &&
+        !target_has(&x->target, "count"))
+        answer_error(x, 400, "bad_request", "count: the number of instances is required");
+    else
+        native_ask(x, WIRE_CHANGE, request, native_accepted);
+    json_decref(body);
+}
+
+void native_submit(struct exchange *x)
+{
+    struct change request = {0};
+
+    if (native_read(x, &change_struct, &request))
+        ask_change(x, &request);
+}
+
 /* Of the service that the path names, or of all. */
 static void change(struct exchange *x, enum command_kind kind)
 {
@@ -19,7 +41,7 @@ static void change(struct exchange *x, enum command_kind kind)
         return;
     request.kind = kind;
     request.service = x->match.args_n ? x->match.args[0] : (struct bytes){0};
-    native_ask(x, WIRE_CHANGE, &request, native_accepted);
+    ask_change(x, &request);
 }
 
 void native_scale(struct exchange *x)

@@ -112,6 +112,7 @@ void native_rebalance(struct exchange *x);
  * takes `id`, a ULID of the client's: said again it is done once. */
 void native_validate(struct exchange *x);
 void native_apply(struct exchange *x); /* the body is a service file, in YAML or JSON */
+void native_submit(struct exchange *x);
 void native_scale(struct exchange *x);
 void native_stop(struct exchange *x);
 void native_stop_all(struct exchange *x);
