@@ -101,8 +101,11 @@ const char *login_claims_map(struct exchange *x, const struct login_row *issuer,
     struct bytes name = bytes_of(json_string_value(who), json_string_length(who));
 
     *ret = (struct put_token){.lasts_ms = issuer->lasts_ms ? issuer->lasts_ms : ROLEBOOK_TOKEN_MS};
-    if (!name.len || name.len > TOKEN_ROW_NAME_MAX || !wire_text_ok(name))
-        return "the name claim is missing, is not verified, or is over 128 bytes long";
+    if (!name.len)
+        return "the ID token lacks the claim that `who` names, or its email is not verified: "
+               "have the issuer put the claim into the ID token";
+    if (name.len > TOKEN_ROW_NAME_MAX || !wire_text_ok(name))
+        return "the claim that `who` names is not text of at most 128 bytes";
     ret->token.name = arena_bytes(&x->mem, name);
     ret->token.login = arena_bytes(&x->mem, issuer->name);
     list_roles(x, issuer, claims, &ret->token);

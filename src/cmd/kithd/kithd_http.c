@@ -9,7 +9,8 @@
 #define DATACENTER_MAX 63
 
 const struct flag kithd_http_flags[] = {
-    {"--http", "ADDR:PORT", "HTTP listen address, or none (default: --bind, at --port-base + 2)"},
+    {"--http", "ADDR:PORT",
+     "HTTP listen address, or none; may be repeated (default: --bind, at --port-base + 2)"},
     {"--http-name", "NAME", "additional host name for HTTP, such as a proxy's; may be repeated"},
     {"--http-cert", "FILE", "certificate chain for --http https://ADDR:PORT"},
     {"--http-key", "FILE", "private key for --http-cert"},
