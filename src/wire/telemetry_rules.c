@@ -253,6 +253,8 @@ static bool check_headers(const struct telemetry_settings *s, struct buf *why)
 static bool has_signal_path(struct bytes url, const char *signal)
 {
     size_t len = strlen("/v1/") + strlen(signal);
+
+    url.len -= url.len && url.data[url.len - 1] == '/';
     struct bytes path = url.len > len ? bytes_of(url.data + url.len - len, len) : url;
 
     return skip_prefix(&path, "/v1/") && bytes_equal_str(path, signal);

@@ -33,7 +33,7 @@ GENERATED = {"name", "argv", "env", "mesh", "bus", "network", "container", "func
 NOT_GENERATED = set("""
 count every_host ports needs wants on_loss check startup liveness resources strategy partition restart stop secrets on_change tags
 meta user folder data data_wait_ms min_up_ms rollback_ms limits sla on_exit before_start before_stop require prefer over apart
-affinity artifact priority files abroad scale job stack depends_on sealed own_user order parallelism foreign_needs backup copies
+affinity artifact priority files abroad scale job stack depends_on sealed own_user order parallelism foreign_needs backup copies logs
 """.split())
 # Fields that no file sets here. The peer or the runner fills them in or resolves them first, or they are checked names and numbers.
 EXEMPT = set("""

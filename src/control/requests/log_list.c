@@ -237,7 +237,9 @@ static void choose_hosts(struct log_survey *s, const struct context *c)
             s->hosts[s->hosts_n++].node = m->id;
         else if (m->state == MEMBER_STATE_DEAD || m->state == MEMBER_STATE_LEFT)
             add_missing(s, c, &m->id,
-                        m->state == MEMBER_STATE_DEAD ? "is unreachable" : "has left");
+                        m->state == MEMBER_STATE_LEFT ? "has left"
+                        : m->restarting               ? "is restarting"
+                                                      : "is unreachable");
     }
 }
 

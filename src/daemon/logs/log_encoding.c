@@ -130,19 +130,20 @@ static void syslog_messages(struct log_messages *out, enum log_framing framing,
 
     syslog_header(&header, framing, l);
     safe_lines(&escaped, l->text);
-    size_t room = LOG_SYSLOG_BYTES - header.len - strlen(SYSLOG_PART_END);
+    size_t room = LOG_SYSLOG_BYTES - header.len - strlen(SYSLOG_PART_END "\n");
 
     for (struct bytes rest = buf_bytes(&escaped);;) {
         struct bytes part = wire_text_clip(rest, room);
         const char *end = l->partial || part.len < rest.len ? SYSLOG_PART_END : "] ";
 
         if (framing == LOG_FRAMING_TCP)
-            buf_printf(&out->data, "%zu ", header.len + strlen(end) + part.len);
+            buf_printf(&out->data, "%zu ", header.len + strlen(end) + part.len + 1);
         buf_append(&out->data, header.data, header.len);
         buf_str(&out->data, end);
         buf_append(&out->data, part.data, part.len);
-        if (framing == LOG_FRAMING_LOCAL) /* what separates messages on a stream socket */
-            buf_byte(&out->data, '\n');
+        /* Receivers strip it. It separates messages on a local stream, and makes an HTTP server at a mistyped port
+         * respond, which reveals the mistake. */
+        buf_byte(&out->data, '\n');
         end_message(out);
         if (part.len == rest.len)
             break;
