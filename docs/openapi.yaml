@@ -750,8 +750,8 @@ paths:
           application/json:
             schema: {$ref: '#/components/schemas/Change'}
       responses:
-        '202':
-          description: Accepted. The change is on disk, and takes effect asynchronously.
+        '200':
+          description: Success.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Accepted'}
