@@ -750,8 +750,8 @@ paths:
           application/json:
             schema: {$ref: '#/components/schemas/Change'}
       responses:
-        '200':
-          description: Success.
+        '202':
+          description: Accepted. The change is on disk, and takes effect asynchronously.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Accepted'}
