@@ -35,7 +35,10 @@ export function keepKey(key) {
     }
 }
 
-/** An event stream cannot have headers, so its key is in the query. @param {string} path below /api/v1, with a query */
+/**
+ * An event stream cannot have headers, so its key is in the query.
+ * @param {string} path below /api/v1, with a query
+ */
 export function openStream(path) {
     const key = sessionKey();
     return new EventSource("/api/v1" + path + (key && "&session_key=" + key));

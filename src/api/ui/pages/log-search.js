@@ -9,7 +9,11 @@ const PAGE_LINES = 4096; /* the most that a host returns */
 /** @typedef {{time: string, stream: string, text: string, offset: number, gap?: string, source: Source}} Line */
 /** @typedef {{lines: Line[], older: boolean, warnings: string[]}} Result */
 
-/** Times have one format, so they compare as text. @param {Line} a @param {Line} b */
+/**
+ * Times have one format, so they compare as text.
+ * @param {Line} a
+ * @param {Line} b
+ */
 function byTime(a, b) {
     if (a.time !== b.time)
         return a.time < b.time ? -1 : 1;
@@ -30,14 +34,25 @@ async function sourcesOf(service, result) {
     return stored.logs;
 }
 
-/** Whether output up to this time is too old to be shown. @param {string} time @param {Query} query @param {Result} result */
+/**
+ * Whether output up to this time is too old to be shown.
+ * @param {string} time
+ * @param {Query} query
+ * @param {Result} result
+ */
 function isCutOff(time, query, result) {
     const full = result.lines.length >= query.limit && time < result.lines[0].time;
-    result.older ||= full;
+    result.older = result.older || full;
     return full;
 }
 
-/** Reads backwards, and keeps the newest lines of all sources. @param {Source} source @param {Query} query @param {Result} result @param {() => boolean} wanted */
+/**
+ * Reads backwards, and keeps the newest lines of all sources.
+ * @param {Source} source
+ * @param {Query} query
+ * @param {Result} result
+ * @param {() => boolean} wanted
+ */
 async function searchSource(source, query, result, wanted) {
     const path = `/services/${encodeURIComponent(source.service)}/logs/${source.instance}?`;
     const filters = Object.entries({grep: query.grep, since: query.since, until: query.until, stream: query.stream}).filter(([, value]) => value);
@@ -46,7 +61,7 @@ async function searchSource(source, query, result, wanted) {
         const page = await get(path + [...filters, ["node", source.node], ["last", Math.min(query.limit + 1, PAGE_LINES)], ["offset", offset]]
             .map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&"));
         const all = result.lines.concat(page.lines.map((/** @type {Line} */ line) => ({...line, source}))).sort(byTime);
-        result.older ||= all.length > query.limit;
+        result.older = result.older || all.length > query.limit;
         result.lines = all.slice(-query.limit);
         more = page.more && (!page.lines.length || result.lines.some((line) => line.source === source && line.offset === page.lines[0].offset));
         oldest = page.lines[0]?.time || oldest;

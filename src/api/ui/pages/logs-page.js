@@ -19,7 +19,10 @@ let current = {address: "", signed_in: false, limit: STEP, result: null, error: 
 /** @type {Record<string, string>} */
 let typed = {};
 
-/** A date and time without an offset is the browser's local time. The host reads ages, and refuses the rest. @param {string} text */
+/**
+ * A date and time without an offset is the browser's local time. The host reads ages, and refuses the rest.
+ * @param {string} text
+ */
 function timeOf(text) {
     const ms = /^\d{4}-\d\d-\d\d[ T]\d/.test(text) ? Date.parse(text.replace(" ", "T")) : NaN;
     return Number.isNaN(ms) ? text : new Date(ms).toISOString();

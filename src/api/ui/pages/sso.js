@@ -13,7 +13,10 @@ const PENDING = "kith.login"; /* in the storage of this tab, while the user is a
 const base64url = (bytes) => btoa(String.fromCharCode(...bytes)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 const random = () => base64url(crypto.getRandomValues(new Uint8Array(32)));
 
-/** Sends the browser to the issuer. @param {Issuer} issuer */
+/**
+ * Sends the browser to the issuer.
+ * @param {Issuer} issuer
+ */
 export async function beginLogin(issuer) {
     if (!isSecureContext)
         throw new Error("Single sign-on needs an https:// address, or 127.0.0.1.");

@@ -276,7 +276,7 @@ async function noticeEnd() {
 export async function renewSession() {
     try {
         Object.assign(session, await readSession());
-        lapse.is &&= !session.signed_in;
+        lapse.is = lapse.is && !session.signed_in;
         await readChoices(session.signed_in);
     } catch {
         seen(-1);

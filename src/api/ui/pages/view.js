@@ -13,7 +13,10 @@ const known = new WeakMap();
 
 const CONTROLS = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
-/** Control characters are invisible or reorder the text around them, so they are shown as escapes. @param {string} text */
+/**
+ * Control characters are invisible or reorder the text around them, so they are shown as escapes.
+ * @param {string} text
+ */
 function visible(text) {
     return text.replace(CONTROLS, (c) => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0"));
 }
