@@ -9,6 +9,7 @@ The folders that have threads, or are called by them, change nothing that holds 
 thread sets for a moment is that of the files which others make meanwhile.
 """
 import os
+import re
 import subprocess
 import sys
 
@@ -18,6 +19,7 @@ import layers
 LIST = "scripts/lint/allowed-symbols.txt"
 THREADED = ["api/consul", "api/dns", "api/v1", "daemon", "http", "os", "runtime", "store"]
 OF_THE_PROCESS = {"chdir", "chroot", "clearenv", "fchdir", "putenv", "setenv", "setlocale", "umask", "unsetenv"}
+IN_A_CHILD = {("spawn.c.o", "chdir")}  # called between fork() and exec(), where there is one thread
 
 
 def allowed(text):
@@ -60,10 +62,16 @@ def check(archives, entries):
     return problems
 
 
+def process_calls(archive):
+    out = subprocess.run(["nm", "-u", "--print-file-name", "--format=posix", archive], stdout=subprocess.PIPE, text=True, check=True)
+    calls = {(os.path.basename(member), symbol) for member, symbol in re.findall(r"\[(.*)\]: (\S+)", out.stdout)}
+    return {symbol for _, symbol in calls - IN_A_CHILD} & OF_THE_PROCESS
+
+
 def check_threaded(archives):
     """archives: {folder: path}."""
     return [f"src/{folder} calls {symbol}, which holds for all threads: only a program may, before it has any"
-            for folder, path in sorted(archives.items()) for symbol in sorted(symbols(path, ["-u"]) & OF_THE_PROCESS)]
+            for folder, path in sorted(archives.items()) for symbol in sorted(process_calls(path))]
 
 
 def release_archives(root, folders):

@@ -7,8 +7,12 @@ import json
 import os
 import re
 import struct
+import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.insert(0, os.path.join(ROOT, "scripts/lib"))
+from declarations import Declarations  # noqa: E402
+
 WHOLE = "LLVMFuzzerTestOneInput"
 
 
@@ -241,8 +245,8 @@ def fuzz_targets():
 
 
 def routes():
-    """The first method and the pattern of each line of the route tables."""
-    found = []
+    """The first method and the pattern of each route: those declared in proto/, and those in tables."""
+    found = [(route.method, route.pattern) for route in Declarations(os.path.join(ROOT, "proto")).routes]
     for path in sorted(glob.glob(os.path.join(ROOT, "src/api/*/*.c"))):
         with open(path, encoding="utf-8") as file:
             found += re.findall(r'\{METHODS?_(\w+)[^,{}]*,\s*ROUTE_\w+,\s*"([^"]+)"', file.read())
