@@ -337,12 +337,32 @@ static void write_value(struct buf *out, const json_t *value, size_t flags, unsi
     mem_free(names);
 }
 
+/* jansson's writer fails on a verbatim value, but omits a verbatim name and reports success. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the value, like jansson's own functions */
+static bool has_verbatim_name(const json_t *value)
+{
+    const char *name;
+    json_t *member;
+
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (has_verbatim_name(json_array_get(value, i)))
+            return true;
+    }
+    json_object_foreach((json_t *)(uintptr_t)value, name, member)
+    {
+        if (token_of(name).len || has_verbatim_name(member))
+            return true;
+    }
+    return false;
+}
+
 void json_exact_write(struct buf *out, const json_t *value, size_t flags)
 {
     size_t from = out->len;
 
     /* Most values have no verbatim node, and jansson writes those faster. */
-    if (json_dump_callback(value, append, out, flags | JSON_ENCODE_ANY) == 0)
+    if (!has_verbatim_name(value) &&
+        json_dump_callback(value, append, out, flags | JSON_ENCODE_ANY) == 0)
         return;
     out->len = from;
     write_value(out, value, flags, 0);

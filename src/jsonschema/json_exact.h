@@ -6,7 +6,7 @@
  * That applies to every number other than a 64-bit integer, and to every string or name with such an escape.
  *
  * A verbatim node is a jansson string that begins with a byte which UTF-8 never has. So no other string can be mistaken
- * for one, and jansson's own writer fails on it. To copy such a name, use jansson's _nocheck functions.
+ * for one, and only json_exact_write() can write it. To copy such a name, use jansson's _nocheck functions.
  */
 #include "base/buf.h"
 

@@ -33,6 +33,7 @@ static void values_that_jansson_changes_or_refuses_are_kept(void **state)
                                         "\"\\ud800\"",
                                         "\"\\udc00\\ud800\"",
                                         "\"\\\\u0000\"",
+                                        "[{\"a\":{\"\\u0000\":1}}]",
                                         "{\"\\u0000\":[1.0,{},[]],\"\\udfff\":{\"a\":null}}"};
 
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++)
