@@ -643,6 +643,7 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
 
 def logs_are_searched(cluster, b):
     """Over two services, one of them removed, by text, stream and time; a gap and a wrong expression are named."""
+    from selenium.webdriver.common.keys import Keys
     peer = cluster.peers[0]
     apply(peer, """
 service: gone
@@ -657,18 +658,17 @@ run: {exec: [sh, -c, "seq -f 'line %%g %s' 3000; echo paid twice; exec sleep 100
 
     def search(**fields):
         for label, text in fields.items():
-            b.find("field", label).clear()
-            b.find("field", label).send_keys(text)
-        b.find("button", "Search").click()
+            b.find("field", label).send_keys(Keys.CONTROL, "a", Keys.NULL, text)  # clear() is no input, so a redraw undoes it
+        b.click("button", "Search")
 
     def shows(*wanted):
         script = "return [...document.querySelectorAll('.log-lines li:not(.gap) .text')].map((e) => e.textContent).sort()"
         eventually("the lines %s" % (wanted,), lambda: b.run(script) == sorted(wanted))
 
     b.open(ui(peer, "services/chatty"))
-    b.find("link", "Search its logs").click()
+    b.click("link", "Search its logs")
     b.sees("The newest 500 lines")
-    b.find("button", "Show older lines").click()
+    b.click("button", "Show older lines")
     b.sees("they exceeded the retention")
     search(Services="gone, chatty", Matching=r"paid (1\+1|twice)")
     shows("paid 1+1", "paid twice")
