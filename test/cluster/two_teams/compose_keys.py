@@ -42,6 +42,7 @@ refused("sysctl", {"sysctls": {"kernel.domainname": "a"}})
 refused("cgroup", {"cgroup": "host"})
 refused("runtime", {"runtime": "@ROOT_FILE@"})
 refused("logging", {"logging": {"driver": "syslog"}})
+accepted({"logging": {"options": {"max-size": "1p", "max-file": "1000", "syslog-address": "unix://@ROOT_FILE@"}}})
 
 local({"env_file": [{"path": "@ROOT_FILE@", "format": "raw", "required": True}]})
 local({"build": {"context": "@ROOT_DIR@", "dockerfile": "@ROOT_FILE@", "additional_contexts": {"x": "@B_DIR@"}, "args": {"A": "b"},

@@ -114,29 +114,39 @@ static const struct log_list *add_stored(struct kith *k, struct log_sources *s, 
     return list;
 }
 
+/* Reading it makes the host explain why nothing was found. */
+static void add_unresolved(struct log_sources *s, const char *word)
+{
+    struct log_source *one = add_source(s, (struct log_info){.service = bytes_str(word)});
+
+    one->unresolved = true;
+    one->feed.request.instance = one->info.service;
+}
+
 static void find_of_service(struct kith *k, struct log_sources *s, const char *word,
                             const struct instances *current)
 {
     const struct instances *all = list_instances(k, word, /* all= */ true);
+    bool has_instances = current->instances_n || (all && all->instances_n);
 
-    s->has_services = true;
     for (uint32_t i = 0; all && i < all->instances_n; i++)
         buf_append(&s->seen, &all->instances[i].id, sizeof(struct ulid));
     add_instances(s, current);
-    if (s->with_former || (current->instances_n == 0 && !(all && all->instances_n))) {
-        const struct log_list *stored = add_stored(k, s, word);
+    bool stored = (s->with_former || !has_instances) && add_stored(k, s, word);
 
-        if (!stored && s->with_former) {
-            kith_tell(
-                "warning: the host cannot list the former instances of %s: it may run an earlier release",
-                word);
-            s->incomplete = true;
-        }
-        if (!stored)
-            add_instances(s, all);
-    } else if (current->instances_n == 0) {
-        add_instances(s, all);
+    if (!stored && !has_instances && !older_daemon_find(k, ask_timeout_ms(k, ASK_TIMEOUT_MS))) {
+        add_unresolved(s, word); /* lists omit the instances that the caller may not see */
+        return;
     }
+    s->has_services = true;
+    if (!stored && s->with_former) {
+        kith_tell(
+            "warning: the host cannot list the former instances of %s: it may run an earlier release",
+            word);
+        s->incomplete = true;
+    }
+    if (!stored && (s->with_former || !current->instances_n))
+        add_instances(s, all);
 }
 
 /* A slot, or an id or a prefix of one, which the cluster lists. */
@@ -168,12 +178,8 @@ static void find_of_word(struct kith *k, struct log_sources *s, const char *word
     const struct log_list *stored =
         !listed || (s->with_former && strchr(word, '/')) ? add_stored(k, s, word) : NULL;
 
-    if (listed || (stored && stored->logs_n))
-        return;
-    struct log_source *one = add_source(s, (struct log_info){.service = bytes_str(word)});
-
-    one->unresolved = true;
-    one->feed.request.instance = one->info.service;
+    if (!listed && !(stored && stored->logs_n))
+        add_unresolved(s, word);
 }
 
 void log_sources_find(struct kith *k, struct log_sources *s)
