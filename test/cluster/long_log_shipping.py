@@ -35,8 +35,20 @@ def serve_odd(cluster, name, **keys):
     serve(cluster, name, "cat %s; echo failure >&2" % path, **keys)
 
 
+def shippers(peer):
+    """The ids of its threads that ship logs."""
+    found = set()
+    for path in pathlib.Path("/proc/%d/task" % peer.pid).glob("*/comm"):
+        with contextlib.suppress(OSError):
+            found |= {path.parent.name} if path.read_text().strip() in ("otlp_logs", "syslog", "journald") else set()
+    return found
+
+
 def ship(cluster, *flags):
+    """Changes the settings, and waits until no host uses the former ones."""
+    before = [shippers(peer) for peer in cluster.peers]
     cluster.peers[0].kith("telemetry", "set", *flags)
+    wait("the former threads to end", lambda: not any(shippers(peer) & old for peer, old in zip(cluster.peers, before)), 30)
 
 
 def exports(cluster, sink):
@@ -84,7 +96,6 @@ def odd_output_stays_text(cluster):
     """Escapes, binary output, a forged header and a long line, by OTLP and by each transport of syslog."""
     for transport in ("udp", "unix", "tcp"):
         ship(cluster, "--syslog", getattr(cluster.rsyslog, transport))
-        wait("all hosts to have it", lambda t=transport: all(t + ":" in peer.kith("telemetry") for peer in cluster.peers), 30)
         serve_odd(cluster, transport)
 
         def texts(service=transport):
@@ -202,12 +213,9 @@ def a_receiver_that_hangs_blocks_nothing(cluster):
 
 
 def switching_off_leaves_no_thread(cluster):
-    def threads():
-        return {path.read_text().strip() for peer in cluster.peers for path in pathlib.Path("/proc/%d/task" % peer.pid).glob("*/comm")}
-
-    expect("while it ships", {"syslog", "otlp_logs"} <= threads(), True)
+    expect("while it ships", [len(shippers(peer)) for peer in cluster.peers], [2, 2, 2])
     ship(cluster, "--logs", "off")
-    wait("the threads to end", lambda: not {"syslog", "otlp_logs"} & threads(), 30)
+    expect("afterwards", [shippers(peer) for peer in cluster.peers], 3 * [set()])
 
 
 def the_journal_has_fields():

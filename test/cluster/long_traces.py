@@ -150,11 +150,12 @@ def requests_are_counted(lab):
                                             series("kith_mesh_requests_total", service="shop", **{"class": "2xx"}),
                                             series("kith_mesh_endpoints", service="stock"))]
 
+    errors = counts()[2]  # one of an earlier step, and those while the services were starting
     peer.kith("telemetry", "set", "--metrics", "1s")
     for _ in range(10):
         get(lab, "/checkout")
     get(lab, "/broken", status=500)
-    wait("the counts, with the requests of the earlier steps", lambda: counts() == [11, 11, 2, 0, 1], 60)
+    wait("the counts, with the requests of the earlier steps", lambda: expect("counts", counts(), [11, 11, errors + 1, 0, 1]) is None, 60)
     point = wait("the histogram", lambda: [p for p in lab.receiver.points() if p["name"] == "kith_mesh_request_duration_seconds" and
                                            p["count"] == 11], 60)[0]
     expect("its buckets", (sum(map(int, point["bucketCounts"])), len(point["bucketCounts"]) - len(point["explicitBounds"]),
