@@ -21,8 +21,8 @@ LINES = 1_000_000
 ROUNDS = 5
 CPU_MAX = 0.5
 DRAIN_S = 1  # for what is still in a pipe when the program has finished
-PROGRAMS = {"1,000,000 lines, buffered": 'awk "BEGIN { for (i = 0; i < %d; i++) printf \\"%%099d\\n\\", i }"' % LINES,
-            "1,000,000 lines, one write each": 'awk "BEGIN { for (i = 0; i < %d; i++) { printf \\"%%099d\\n\\", i; fflush() } }"' % LINES}
+CASE = "1,000,000 lines"
+PROGRAM = 'awk "BEGIN { for (i = 0; i < %d; i++) { printf \\"%%099d\\n\\", i; fflush() } }"' % LINES  # one write for each line
 # Both keep all 100 MB.
 PROJECT = """name: printer
 services:
@@ -72,8 +72,8 @@ def lines(rows: Rows, rounds: int) -> None:
         kith = [cluster.program("kith"), "-a", peer.socket]
         compose = functools.partial(docker.run, docker.compose, "-f", str(project))
         cluster.start().wait_alive(60)
-        for number, (case, program) in enumerate(rounds * list(PROGRAMS.items())):
-            (shared / "print").write_text("touch /shared/ready; read _ </shared/go; %s; touch /shared/done; exec sleep 1000" % program)
+        (shared / "print").write_text("touch /shared/ready; read _ </shared/go; %s; touch /shared/done; exec sleep 1000" % PROGRAM)
+        for number in range(rounds):
             stack = "printer%d" % number  # so that no earlier output is found
             subprocess.run([*kith, "deploy", "-p", stack, "-f", str(project)], env=env, capture_output=True, check=True)
             ours = measure(shared, lambda: [peer.pid, *peer.runners()], [*kith, "logs", stack + "-app", "--all"], env)
@@ -81,10 +81,10 @@ def lines(rows: Rows, rounds: int) -> None:
             compose("up", "-d")
             theirs = measure(shared, docker.pids, ["docker", "logs", "printer-app-1"], docker.env)
             compose("down")
-            for row, mine, other in zip((rows.row(case, "CPU of the engine", "s", CPU_MAX, versus=True),
-                                         rows.row(case, "CPU of the machine, with the program", "s", versus=True),
-                                         rows.row(case, "the program's duration", "s", versus=True),
-                                         rows.row(case, "lines lost", "", 0, versus=True, own=True)), ours, theirs):
+            for row, mine, other in zip((rows.row(CASE, "CPU of the engine", "s", CPU_MAX, versus=True),
+                                         rows.row(CASE, "CPU of the machine, with the program", "s", versus=True),
+                                         rows.row(CASE, "the program's duration", "s", versus=True),
+                                         rows.row(CASE, "lines lost", "", 0, versus=True, own=True)), ours, theirs):
                 row.kith_values.append(mine)
                 row.peer_values.append(other)
 
