@@ -3,6 +3,7 @@
 #include "base/hostport.h"
 #include "os/clock.h"
 #include "os/resolve.h"
+#include "os/tcp.h"
 
 #include <errno.h>
 #include <linux/sockios.h>
@@ -65,14 +66,6 @@ static int await_writable(const struct log_socket *s)
     return fds[0].revents ? ECANCELED : 0;
 }
 
-static int socket_error(int fd)
-{
-    int error = 0;
-    socklen_t len = sizeof(error);
-
-    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0 ? errno : error;
-}
-
 /* ---- connecting ---- */
 
 /* 0, or an errno. */
@@ -85,7 +78,7 @@ static int connect_to(struct log_socket *s, const void *address, socklen_t len, 
     int error = s->fd < 0 || connect(s->fd, to, len) < 0 ? errno : 0;
 
     if (error == EINPROGRESS && (error = await_writable(s)) == 0)
-        error = socket_error(s->fd);
+        error = tcp_result(s->fd);
     if (error)
         log_socket_close(s);
     return error;
@@ -126,7 +119,7 @@ static const char *connection_error(const struct log_socket *s)
     /* A local datagram socket reports its peer's exit only to a send. */
     if (poll(&p, 1, 0) <= 0)
         return NULL;
-    int error = socket_error(s->fd);
+    int error = tcp_result(s->fd);
 
     if (error)
         return strerror(error);
