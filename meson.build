@@ -110,8 +110,8 @@ folders = [
     'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
     'os', 'store', 'spec', 'view', 'query', 'bus/replicator',                 # layer 5
     'peer', 'runtime', 'compose', 'bus/rule_file', 'oidc',                    # layer 6
-    'daemon', 'sim', 'client', 'profiler',                                    # layer 7
-    'http', 'api/dns', 'remote',                                              # layer 8
+    'daemon', 'sim', 'client', 'profiler', 'remote',                          # layer 7
+    'http', 'api/dns', 'connection',                                          # layer 8
     'api/consul', 'api/v1', 'api/ui',                                         # layer 9
 ]
 foreach folder : folders

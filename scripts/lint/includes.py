@@ -69,7 +69,7 @@ def wrong_own(folder, target, root):
     """What is wrong with `#include "target"` in src/folder, or None."""
     other = layers.directory_of(target)
     if other == "kith":
-        return None if folder in ("client", "cmd") else "public headers are for src/client and src/cmd"
+        return None if folder in ("client", "connection", "cmd") else "public headers are for src/client, src/connection and src/cmd"
     if other not in layers.LAYERS or "/" not in target:
         return 'write it as "FOLDER/module.h"'
     if target.startswith("wire/gen/"):

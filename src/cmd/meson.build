@@ -1,4 +1,4 @@
-# Layer 10: the programs. What is listed here is made at the top of the build folder.
+# Layer 11: the programs. What is listed here is made at the top of the build folder.
 version_dep = declare_dependency(compile_args: '-DKITH_VERSION="@0@"'.format(meson.project_version()))
 
 # Data that is no part of the repository lies beside the source tree.
@@ -179,7 +179,6 @@ kith_files = files(
     'kith/aliases.c',
     'kith/args.c',
     'kith/ask.c',
-    'kith/connect.c',
     'kith/data/backup.c',
     'kith/data/copy.c',
     'kith/data/drill.c',
@@ -245,14 +244,11 @@ kith_files = files(
     'kith/observe/report.c',
     'kith/observe/status.c',
     'kith/observe/top.c',
-    'kith/older_daemon.c',
     'kith/one_off.c',
-    'kith/operator_dir.c',
     'kith/pages.c',
     'kith/ports.c',
     'kith/program.c',
     'kith/register.c',
-    'kith/say.c',
     'kith/service_schema.c',
     'kith/short_names.c',
     'kith/show.c',
@@ -272,7 +268,7 @@ kith_files = files(
     'kith/verbs_trust.c',
     'kith/verbs_volume.c',
 )
-kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_control_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
+kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
 programs += {'kith': {

@@ -1,4 +1,4 @@
-# Layer 8: other hosts, from the user's machine. ssh, contexts, and `kith setup USER@HOST`.
+# Layer 7: other hosts, from the user's machine. ssh, contexts, and `kith setup USER@HOST`.
 remote_steps_script = custom_target(
     'remote-steps',
     input: 'steps.sh',

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 static bool as_json;
+static const char *command;
 
 void say_as_json(bool on)
 {
@@ -74,6 +75,25 @@ int kith_failed_with(const char *code, const char *format, ...)
     say_format(code, format, args);
     va_end(args);
     return KITH_FAILED;
+}
+
+void say_command(const char *name)
+{
+    command = name;
+}
+
+int kith_misused(const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    say_format("usage", format, args);
+    va_end(args);
+    if (!as_json && command)
+        fprintf(stderr, "See `kith %s --help`.\n", command);
+    else if (!as_json)
+        fputs("See `kith --help`.\n", stderr);
+    return KITH_USAGE;
 }
 
 void kith_tell(const char *format, ...)

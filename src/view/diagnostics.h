@@ -19,6 +19,11 @@ int kith_failed(const char *format, ...) __attribute__((format(printf, 1, 2)));
 int kith_failed_with(const char *code, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* Prints a usage error and how to get help. Returns KITH_USAGE. */
+int kith_misused(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Names the command whose help kith_misused() refers to. The string is borrowed. */
+void say_command(const char *name);
+
 /* Progress, for people who wait: a line. */
 void kith_tell(const char *format, ...) __attribute__((format(printf, 1, 2)));
 

@@ -1,7 +1,6 @@
 /* The way to the message bus: who one is there, and at which of its servers. */
 #include "bus/nats/bus_link.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/connect.h"
 #include "os/file.h"
 #include "pki/keys.h"
 
@@ -86,7 +85,7 @@ static int by_peer(struct bus *ret, struct kith *k, bool quiet)
         if (!says || !says->servers_n || !says->key.len)
             return KITH_FAILED;
     } else {
-        says = ask_bus(k, /* service= */ NULL, &status);
+        says = connection_find_bus(&k->conn, /* service= */ NULL, &status);
         if (says && says->holder)
             says = bus_holder_first_key(k, &status);
     }
@@ -95,6 +94,11 @@ static int by_peer(struct bus *ret, struct kith *k, bool quiet)
     *ret = *says;
     return says->key.len ? KITH_DONE
                          : kith_failed("this host does not have the cluster's keys yet: try again");
+}
+
+static bool through_ssh(void *conn, int *ret_fd, const char *host, const char *port)
+{
+    return connection_forward(conn, ret_fd, host, port);
 }
 
 static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why)
@@ -109,7 +113,8 @@ static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why
                                         .servers_n = who->servers_n,
                                         .key = who->key,
                                         .authority = who->authority,
-                                        .tunnel = connect_through_ssh,
+                                        .tunnel = through_ssh,
+                                        .tunnel_user = &b->k->conn,
                                         .name = who->holder ? who->user
                                                             : bytes_str(name ? name : "$operator")},
                   b->until_us, why);

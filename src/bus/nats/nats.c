@@ -350,7 +350,7 @@ int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
 static int connect_to(struct nats *n, const struct nats_config *c, const char *host,
                       const char *port, kith_time until_us)
 {
-    if (c->tunnel && c->tunnel(&n->fd, host, port))
+    if (c->tunnel && c->tunnel(c->tunnel_user, &n->fd, host, port))
         return n->fd < 0 ? lost(n, "cannot start ssh", "") : 0;
     const char *why =
         nats_socket_connect(&n->fd, host, port, (until_us - clock_now_us()) / KITH_MS);

@@ -23,7 +23,8 @@ struct nats_config {             /* borrowed by nats_open() */
     struct bytes key;       /* an nkey's seed */
     struct bytes authority; /* PEM */
     /* Optional. Connects through a tunnel, or returns false for a direct connection. *ret_fd is -1 on failure. */
-    bool (*tunnel)(int *ret_fd, const char *host, const char *port);
+    bool (*tunnel)(void *user, int *ret_fd, const char *host, const char *port);
+    void *tunnel_user;
     struct bytes name; /* answers come to _INBOX.NAME.> */
 };
 

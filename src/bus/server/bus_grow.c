@@ -329,7 +329,7 @@ static int convert(struct kith *k)
 static int check_devices(struct kith *k)
 {
     int status = KITH_DONE;
-    const struct bus *says = ask_bus(k, /* service= */ NULL, &status);
+    const struct bus *says = connection_find_bus(&k->conn, /* service= */ NULL, &status);
 
     return says && says->mqtt_n ? kith_failed("MQTT is enabled: remove mqtt from `messages:` in "
                                               "kithd.yaml until the message bus has grown")

@@ -107,10 +107,11 @@ int bus_own_peer(struct kith *k)
     char *path = arena_printf(&k->mem, "%s/../../../kithd.sock", home ? home : "");
 
     if (!k->args.text[FLAG_ADDR] && access(path, F_OK) == 0)
-        k->args.text[FLAG_ADDR] = mem_copy(path, strlen(path) + 1);
+        k->conn.options.address = mem_copy(path, strlen(path) + 1);
     struct ask a = ask_once(k, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
 
-    return a.result == KITH_CLIENT_OK ? KITH_DONE : kith_failed("%s", kith_client_why(k->client));
+    return a.result == KITH_CLIENT_OK ? KITH_DONE
+                                      : kith_failed("%s", kith_client_why(k->conn.client));
 }
 
 int bus_drop_root(const char *service)
@@ -171,7 +172,7 @@ static bool take_from_kith(struct kith *k, struct bus_link *b, const struct ask 
         *taken += d->messages_n;
         if (nats_flush(b->nats, clock_now_us() + FLUSH_US))
             return false;
-        ask_tell(k, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
+        connection_send(&k->conn, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
     }
     return nats_next(b->nats, &f, /* until_us= */ 0) != NATS_LOST; /* which answers its server */
 }
@@ -197,14 +198,14 @@ static int pass_to_bus(struct kith *k, struct bus_link *b)
     if (!is->for_bus)
         return kith_failed("the daemon of this host is too old: messages would loop");
     for (;;) {
-        struct ask a = ask_next(k, renew_us);
+        struct ask a = connection_receive(&k->conn, renew_us);
 
         if (!take_from_kith(k, b, &a, &taken))
             return kith_failed("a connection was lost");
         arena_reset(&k->mem);
         if (clock_now_us() < renew_us)
             continue;
-        ask_tell(k, WIRE_SUBSCRIBE, &request);
+        connection_send(&k->conn, WIRE_SUBSCRIBE, &request);
         renew_us = clock_now_us() + RENEW_US;
         if (waitpid(-1, NULL, WNOHANG) > 0)
             return kith_failed("the reverse forwarder has exited");

@@ -2,7 +2,7 @@
 #include "base/default_ports.h"
 #include "cmd/kith-earn/earn_verbs.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/login/login.h"
+#include "connection/operator_dir.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -37,7 +37,7 @@ static const char *given_token(struct kith *k)
     bool serves = strcmp(k->verb->name, "earn serve") == 0;
     struct buf token = {0};
 
-    if ((!serves || (given && *given)) && login_read_token(k, &token))
+    if ((!serves || (given && *given)) && operator_dir_read_token(&k->conn, &token))
         ret = arena_str(&k->mem, buf_bytes(&token));
     buf_deinit(&token);
     return ret;

@@ -386,7 +386,7 @@ static void find_own_peer(struct kith *k)
     char *path = arena_printf(&k->mem, "%s/../../../kithd.sock", home ? home : "");
 
     if (getenv("KITH_INSTANCE") && !k->args.text[FLAG_ADDR] && access(path, F_OK) == 0)
-        k->args.text[FLAG_ADDR] = path;
+        k->conn.options.address = k->args.text[FLAG_ADDR] = path;
 }
 
 int kith_earn(struct kith *k)

@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITH_ISSUE_H
 #define KITH_CMD_KITH_ISSUE_H
 /* What `kith setup` and `kith cluster rotate` share with the commands that create keys and tokens. */
-#include "cmd/kith/operator_dir.h"
+#include "connection/operator_dir.h"
 #include "pki/token.h"
 
 /* New keys of a cluster, and the operator's own, in the operator's folder. KITH_DONE, or said why not. The caller wipes

@@ -3,7 +3,8 @@
  */
 #include "cmd/kith/kith.h"
 
-#include "cmd/kith/connect.h"
+#include "cmd/kith/aliases.h"
+#include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/upload.h"
 #include "cmd/kith/help.h"
 #include "cmd/kith/short_names.h"
@@ -84,6 +85,7 @@ static int run(struct kith *k, int argc, char **argv, struct buf *why)
         return kith_print(k);
     if (!k->verb)
         return kith_usage(k, "%s", buf_cstr(why));
+    say_command(aliases_preferred(k->verb));
     if (args_has(&k->args, FLAG_HELP))
         return help(k);
     if (help_check(k->verb, &k->args, words, why))
@@ -93,7 +95,7 @@ static int run(struct kith *k, int argc, char **argv, struct buf *why)
             k, "-o csv is for `kith plot` and `kith earn`: write table, wide, json or yaml");
     drop_name(&k->args, words);
     struct arena names = {0};
-    int status = connect_load_context(k);
+    int status = ask_configure(k);
 
     status = status ? status : short_names_resolve(k, &names);
     status = status ? status : k->verb->run(k);
@@ -110,7 +112,8 @@ int main(int argc, char **argv)
     keys_init();
     int status = run(&k, argc, argv, &why);
 
-    connect_deinit(&k);
+    connection_deinit(&k.conn);
+    contexts_deinit(&k.context);
     buf_deinit(&why);
     buf_deinit(&k.out);
     upload_forget(&k);

@@ -9,25 +9,17 @@
  */
 #include "base/arena.h"
 #include "cmd/kith/args.h"
-#include "cmd/kith/say.h"
-#include "kith/client.h"
-#include "remote/contexts.h"
-#include "wire/wire.h"
+#include "connection/connection.h"
 
 struct identity_told;
-struct ssh_tunnel;
 struct upload;
 
 struct kith {
     const struct verb *verb;
     struct args args;
-    char **argv;                 /* as main() has it */
-    struct kith_client *client;  /* opened by the first request */
-    struct ssh_tunnel *tunnel;   /* under the client, for an ssh:// address */
-    bool is_broken;              /* the next request opens a new connection */
+    char **argv; /* as main() has it */
+    struct connection conn;
     struct kith_context context; /* its name is NULL if there is none */
-    const char *token;           /* to ask with; NULL: as cmd/kith/login/login.h says */
-    bool has_changed;            /* a host has accepted a command of this process */
     struct upload *uploads;      /* cmd/kith/deploy/upload.h */
     struct buf out;              /* what kith_print() writes */
     struct arena mem;            /* of answers; a loop resets it between requests */
@@ -57,6 +49,9 @@ struct view_style kith_style(const struct kith *k, enum view_shape shape);
 /* Writes k->out to stdout and empties it. KITH_FAILED when stdout does not take it, KITH_UNREAD when nobody reads
  * it. */
 int kith_print(struct kith *k);
+
+/* Reports a usage error of the command: see kith_misused(). */
+#define kith_usage(k, ...) ((void)(k), kith_misused(__VA_ARGS__))
 
 /* The verb's word number i; NULL when there is none. */
 const char *kith_word(const struct kith *k, int i);

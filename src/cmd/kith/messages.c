@@ -3,7 +3,7 @@
 #include "base/subject.h"
 #include "bus/server/bus_growing.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/operator_dir.h"
+#include "connection/operator_dir.h"
 #include "view/view.h"
 #include "wire/gen/holder.h"
 
@@ -14,7 +14,8 @@ static int write_one(struct kith *k, const char *folder, const char *name, struc
     struct buf path = {0};
 
     buf_printf(&path, "%s/%s", folder, name);
-    int status = operator_dir_write(k, buf_cstr(&path), content);
+    int status =
+        operator_dir_write(&k->conn, buf_cstr(&path), content, args_has(&k->args, FLAG_FORCE));
 
     buf_deinit(&path);
     return status;
@@ -109,7 +110,7 @@ int kith_messages(struct kith *k)
 {
     const char *folder = kith_word(k, 0), *service = kith_word(k, 1);
     int status;
-    const struct bus *says = ask_bus(k, service, &status);
+    const struct bus *says = connection_find_bus(&k->conn, service, &status);
 
     if (says && says->holder && folder && !service)
         says = ask_own_key(k, &status);

@@ -1,7 +1,7 @@
 #include "cmd/kith/program.h"
 
-#include "cmd/kith/say.h"
 #include "os/spawn.h"
+#include "view/diagnostics.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -172,7 +172,7 @@ static const char *only_match(struct kith *k, const struct stack_list *all, cons
 void short_names_retry(struct kith *k)
 {
     const struct stack_list *all =
-        count_names(k) && !k->has_changed ? list_stacks(k, "", REQUEST_MS) : NULL;
+        count_names(k) && !k->conn.has_changed ? list_stacks(k, "", REQUEST_MS) : NULL;
     bool replaced = false;
 
     for (int i = 0; all && i < count_names(k); i++) {

@@ -147,7 +147,7 @@ void suggest_names(struct kith *k)
     const char **services = service_names(k, &services_n);
     const char **members = member_names(k, &members_n);
     /* Then short_names_retry() has dealt with a short name that is spelled correctly. */
-    bool retried = (k->verb->flags & FLAG_BIT(FLAG_STACK)) && !k->has_changed;
+    bool retried = (k->verb->flags & FLAG_BIT(FLAG_STACK)) && !k->conn.has_changed;
 
     for (int i = 0; kith_word(k, i); i++) {
         const char *word = kith_word(k, i);

@@ -228,8 +228,8 @@ static int take(struct kith *k, struct stream *s, const struct ask *a)
     int status = show(k, s, d);
 
     if (s->taken - s->told >= TAKE_EVERY) {
-        ask_tell(k, WIRE_TAKEN,
-                 &(struct taken){.subscription = d->subscription, .count = s->taken});
+        connection_send(&k->conn, WIRE_TAKEN,
+                        &(struct taken){.subscription = d->subscription, .count = s->taken});
         s->told = s->taken;
     }
     return status;
@@ -253,7 +253,7 @@ static int subscribe_again(struct kith *k, struct stream *s, kith_time end_us)
         }
         if (a.result != KITH_CLIENT_OK && a.result != KITH_CLIENT_UNREACHABLE &&
             a.result != KITH_CLIENT_TIMEOUT)
-            return kith_failed("%s", kith_client_why(k->client));
+            return kith_failed("%s", kith_client_why(k->conn.client));
         arena_reset(&k->mem);
     }
     return kith_failed("the host did not come back within the timeout");
@@ -276,19 +276,19 @@ static int follow(struct kith *k, struct stream *s)
     int status = KITH_DONE;
 
     while (status == KITH_DONE && !s->ended) {
-        struct ask a = ask_next(k, kith_time_min(renew_us, end_us));
+        struct ask a = connection_receive(&k->conn, kith_time_min(renew_us, end_us));
 
         if (a.result == KITH_CLIENT_OK)
             status = take(k, s, &a);
         else if (a.result == KITH_CLIENT_UNREACHABLE)
             status = subscribe_again(k, s, end_us);
         else if (a.result != KITH_CLIENT_TIMEOUT)
-            return kith_failed("%s", kith_client_why(k->client));
+            return kith_failed("%s", kith_client_why(k->conn.client));
         arena_reset(&k->mem);
         if (status == KITH_DONE && ask_now() >= end_us && !s->ended)
             return ended_in_time(s);
         if (ask_now() >= renew_us) {
-            ask_tell(k, WIRE_SUBSCRIBE, &s->request);
+            connection_send(&k->conn, WIRE_SUBSCRIBE, &s->request);
             renew_us = ask_now() + RENEW_MS * KITH_MS;
         }
     }
@@ -313,6 +313,7 @@ int kith_subscribe(struct kith *k)
     if (isatty(STDERR_FILENO) && k->args.format == VIEW_TABLE)
         kith_tell("subscribed; press Ctrl-C to stop");
     status = follow(k, &s);
-    ask_tell(k, WIRE_UNSUBSCRIBE, &(struct unsubscribe){.subscription = s.request.subscription});
+    connection_send(&k->conn, WIRE_UNSUBSCRIBE,
+                    &(struct unsubscribe){.subscription = s.request.subscription});
     return status;
 }

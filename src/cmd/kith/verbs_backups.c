@@ -4,8 +4,8 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/data/drill.h"
 #include "cmd/kith/deploy/wait.h"
-#include "cmd/kith/operator_dir.h"
 #include "cmd/kith/verbs.h"
+#include "connection/operator_dir.h"
 #include "control/catalog/backup_rows.h"
 #include "control/requests/backup_requests.h"
 #include "os/file.h"
@@ -79,7 +79,7 @@ static int create_password(struct kith *k, const char *path, struct buf *ret)
 
     randombytes_buf(random, sizeof(random));
     buf_printf(ret, "%s\n", sodium_bin2hex(text, sizeof(text), random, sizeof(random)));
-    int status = operator_dir_write(k, path, buf_bytes(ret));
+    int status = operator_dir_write(&k->conn, path, buf_bytes(ret), args_has(&k->args, FLAG_FORCE));
 
     if (status == KITH_DONE)
         kith_tell(
@@ -127,7 +127,7 @@ static int init(struct kith *k)
         return status;
     for (uint32_t i = 0; i < all->secrets_n; i++)
         is_set = is_set || bytes_equal_str(all->secrets[i].name, BACKUP_PASSWORD_SECRET);
-    status = operator_dir_path(k, &path, BACKUP_PASSWORD_SECRET)
+    status = operator_dir_path(&k->conn, &path, BACKUP_PASSWORD_SECRET)
                  ? set_password(k, buf_cstr(&path), is_set)
                  : kith_failed("there is no directory for the password: set $HOME, or give --dir");
     buf_deinit(&path);
@@ -230,7 +230,7 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
         return show(k, kind, request, WIRE_DONE);
     if (!ask_checked(k, kind, request, WIRE_DONE, &status))
         return status;
-    k->has_changed = true;
+    k->conn.has_changed = true;
     while (ask_now() < began_us + timeout_ms * KITH_MS) {
         arena_reset(&k->mem);
         const struct backup_list *all = ask(

@@ -1,9 +1,9 @@
 /* `kith context`. */
 #include "client/address.h"
-#include "cmd/kith/connect.h"
+#include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "cmd/kith/operator_dir.h"
 #include "cmd/kith/verbs.h"
+#include "connection/operator_dir.h"
 #include "remote/ssh.h"
 #include "view/safe.h"
 
@@ -11,14 +11,14 @@
 
 static const char *stored_current(struct kith *k)
 {
-    const char *base = operator_dir_base(k, &k->mem);
+    const char *base = operator_dir_base(&k->conn, &k->mem);
 
     return base ? contexts_current(base, &k->mem) : CONTEXTS_LOCAL;
 }
 
 static const char *current(struct kith *k)
 {
-    return connect_named_context(k) ? connect_named_context(k) : stored_current(k);
+    return ask_named_context(k) ? ask_named_context(k) : stored_current(k);
 }
 
 static json_t *describe(struct kith *k, const struct kith_context *c)
@@ -30,7 +30,7 @@ static json_t *describe(struct kith *k, const struct kith_context *c)
     return json_pack("{s:s, s:b, s:o, s:o, s:b}", "name", c->name, "current",
                      strcmp(c->name, current(k)) == 0, "hosts", hosts, "directory",
                      object_text(bytes_str(c->directory)), "cluster_keys",
-                     operator_dir_has_cluster(k, c->directory));
+                     operator_dir_has_cluster(&k->conn, c->directory));
 }
 
 static void print_hosts(struct kith *k, const struct kith_context *c)
@@ -44,7 +44,7 @@ static void print_hosts(struct kith *k, const struct kith_context *c)
 
 static int list(struct kith *k)
 {
-    const char *base = operator_dir_base(k, &k->mem);
+    const char *base = operator_dir_base(&k->conn, &k->mem);
     uint32_t n = 0;
     const char **names = base ? contexts_names(base, &n, &k->mem) : NULL;
     json_t *all = json_array();
@@ -79,7 +79,7 @@ static int show(struct kith *k)
     if (strcmp(name, CONTEXTS_LOCAL) == 0)
         return kith_failed(
             "no context is in use, so commands go to this machine's daemon: see `kith context ls`");
-    if (operator_dir_load_context(k, name, &k->context, /* may_be_new= */ false))
+    if (operator_dir_load_context(&k->conn, name, &k->context, /* may_be_new= */ false))
         return KITH_FAILED;
     if (object_wanted(k)) {
         object_show(k, describe(k, c));
@@ -87,7 +87,7 @@ static int show(struct kith *k)
     }
     buf_printf(&k->out,
                "name:          %s\ndirectory:     %s\ncluster keys:  %s\nhosts:         ", c->name,
-               c->directory, operator_dir_has_cluster(k, c->directory) ? "yes" : "no");
+               c->directory, operator_dir_has_cluster(&k->conn, c->directory) ? "yes" : "no");
     print_hosts(k, c);
     return kith_print(k);
 }
@@ -97,9 +97,9 @@ static int use(struct kith *k)
     const char *name = kith_word(k, 0);
 
     if (strcmp(name, CONTEXTS_LOCAL) != 0 &&
-        operator_dir_load_context(k, name, &k->context, /* may_be_new= */ false))
+        operator_dir_load_context(&k->conn, name, &k->context, /* may_be_new= */ false))
         return KITH_FAILED;
-    return operator_dir_use_context(k, name);
+    return operator_dir_use_context(&k->conn, name);
 }
 
 static bool is_address(struct kith *k, const char *text)
@@ -118,7 +118,7 @@ static int create(struct kith *k)
 {
     struct kith_context *c = &k->context;
 
-    if (operator_dir_load_context(k, kith_word(k, 0), c, /* may_be_new= */ true))
+    if (operator_dir_load_context(&k->conn, kith_word(k, 0), c, /* may_be_new= */ true))
         return KITH_FAILED;
     if (c->hosts_n && !args_has(&k->args, FLAG_FORCE))
         return kith_failed("context %s exists: --force replaces its hosts and keeps its keys",
@@ -146,9 +146,9 @@ static int rm(struct kith *k)
 {
     struct kith_context *c = &k->context;
 
-    if (operator_dir_load_context(k, kith_word(k, 0), c, /* may_be_new= */ true))
+    if (operator_dir_load_context(&k->conn, kith_word(k, 0), c, /* may_be_new= */ true))
         return KITH_FAILED;
-    if (operator_dir_has_cluster(k, c->directory) && !args_has(&k->args, FLAG_FORCE))
+    if (operator_dir_has_cluster(&k->conn, c->directory) && !args_has(&k->args, FLAG_FORCE))
         return kith_failed(
             "%s has the cluster's keys, without which no host can join: back it up, then use --force",
             c->directory);
@@ -156,8 +156,9 @@ static int rm(struct kith *k)
 
     if (r)
         return kith_failed("cannot remove %s: %s", c->directory, strerror(-r));
-    return strcmp(c->name, stored_current(k)) == 0 ? operator_dir_use_context(k, CONTEXTS_LOCAL)
-                                                   : KITH_DONE;
+    return strcmp(c->name, stored_current(k)) == 0
+               ? operator_dir_use_context(&k->conn, CONTEXTS_LOCAL)
+               : KITH_DONE;
 }
 
 static const struct verb verbs[] = {

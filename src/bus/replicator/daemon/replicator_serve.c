@@ -34,26 +34,26 @@ static void request_plan(void *context, const struct plan_parcels *request)
 {
     const struct replicator_driver *d = context;
 
-    ask_tell(d->k, WIRE_PLAN_PARCELS, request);
+    connection_send(&d->k->conn, WIRE_PLAN_PARCELS, request);
 }
 
 static void send_parcel(void *context, const struct carry_parcel *parcel)
 {
     const struct replicator_driver *d = context;
 
-    ask_tell(d->k, WIRE_CARRY_PARCEL, parcel);
+    connection_send(&d->k->conn, WIRE_CARRY_PARCEL, parcel);
 }
 
 /* Waits for one message of the daemon, and takes those that have arrived behind it. */
 static int take_messages(struct kith *k, struct replicator *r, kith_time until_us)
 {
     for (int i = 0; i < TAKE_MAX; i++) {
-        struct ask a = ask_next(k, i ? 0 : until_us);
+        struct ask a = connection_receive(&k->conn, i ? 0 : until_us);
 
         if (a.result == KITH_CLIENT_TIMEOUT)
             break;
         if (a.result != KITH_CLIENT_OK)
-            return kith_failed("%s", kith_client_why(k->client));
+            return kith_failed("%s", kith_client_why(k->conn.client));
         if (a.kind == WIRE_FAILED)
             return kith_failed("the daemon of this host reports: " BYTES_FMT,
                                BYTES_ARG(((const struct failed *)a.answer)->text));

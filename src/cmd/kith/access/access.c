@@ -4,7 +4,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
-#include "cmd/kith/operator_dir.h"
+#include "connection/operator_dir.h"
 #include "spec/role_file.h"
 #include "store/identity.h"
 #include "view/access_fields.h"
@@ -104,7 +104,8 @@ static int show_created(struct kith *k, const struct token_row *token, struct bu
         buf_printf(&k->out, "%s\n", buf_cstr(text));
     }
     buf_byte(text, '\n');
-    if (path && operator_dir_write(k, path, buf_bytes(text)) != KITH_DONE)
+    if (path && operator_dir_write(&k->conn, path, buf_bytes(text),
+                                   args_has(&k->args, FLAG_FORCE)) != KITH_DONE)
         return kith_failed(
             "the token was created but not delivered; revoke it: kith token revoke " BYTES_FMT,
             BYTES_ARG(token->accessor));

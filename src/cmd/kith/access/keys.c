@@ -117,9 +117,10 @@ static int write_cluster(struct kith *k, const struct cluster_keys *keys)
 {
     struct buf path = {0}, text = {0};
 
-    operator_dir_path(k, &path, OPERATOR_DIR_CLUSTER_FILE);
+    operator_dir_path(&k->conn, &path, OPERATOR_DIR_CLUSTER_FILE);
     issue_cluster_text(&text, keys);
-    int status = operator_dir_write(k, buf_cstr(&path), buf_bytes(&text));
+    int status = operator_dir_write(&k->conn, buf_cstr(&path), buf_bytes(&text),
+                                    args_has(&k->args, FLAG_FORCE));
 
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
@@ -131,9 +132,10 @@ static int write_key(struct kith *k, const struct token *token, const struct gra
 {
     struct buf path = {0}, text = {0};
 
-    operator_dir_path(k, &path, OPERATOR_DIR_OPERATOR_FILE);
+    operator_dir_path(&k->conn, &path, OPERATOR_DIR_OPERATOR_FILE);
     key_of(&text, token, grant, own_name(k));
-    int status = operator_dir_write(k, buf_cstr(&path), buf_bytes(&text));
+    int status = operator_dir_write(&k->conn, buf_cstr(&path), buf_bytes(&text),
+                                    args_has(&k->args, FLAG_FORCE));
 
     if (status == KITH_DONE)
         kith_tell("wrote %s", buf_cstr(&path));
@@ -167,7 +169,7 @@ static int check_free(struct kith *k)
     struct buf path = {0};
     struct stat st;
 
-    if (!operator_dir_path(k, &path, OPERATOR_DIR_OPERATOR_FILE))
+    if (!operator_dir_path(&k->conn, &path, OPERATOR_DIR_OPERATOR_FILE))
         return kith_failed(
             "there is no home directory: name the operator's directory with --dir or KITH_DIR");
     int status = KITH_DONE;
@@ -295,7 +297,8 @@ static int print_token(struct kith *k, const struct token_request *r, struct byt
                until.s);
     token_to_text(&text, encoded);
     if (path)
-        status = operator_dir_write(k, path, buf_bytes(&text));
+        status =
+            operator_dir_write(&k->conn, path, buf_bytes(&text), args_has(&k->args, FLAG_FORCE));
     if (path && status == KITH_DONE)
         kith_tell("wrote %s", path);
     if (object_wanted(k))
@@ -314,7 +317,7 @@ int kith_token_new(struct kith *k)
     struct cluster_keys keys;
     struct token_request request = {0};
     struct buf encoded = {0};
-    int status = operator_dir_read_cluster(k, &keys);
+    int status = operator_dir_read_cluster(&k->conn, &keys);
 
     if (status == KITH_DONE && keys.unconfirmed)
         status = kith_failed(

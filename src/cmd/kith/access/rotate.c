@@ -36,7 +36,7 @@ static const char *path_of(const struct kith *k, const char *file, struct arena 
 {
     struct buf path = {0};
 
-    operator_dir_path(k, &path, file);
+    operator_dir_path(&k->conn, &path, file);
     const char *text = arena_str(mem, buf_bytes(&path));
 
     buf_deinit(&path);
@@ -57,7 +57,7 @@ static bool read_own(struct own_key *ret, const struct kith *k, struct arena *me
 {
     struct buf text = {0};
     struct wire_error err;
-    bool found = operator_dir_read_key(k, &text) &&
+    bool found = operator_dir_read_key(&k->conn, &text) &&
                  keyfile_read_identity(&ret->who, buf_bytes(&text), mem) == 0 &&
                  certificate_decode(&ret->certificate, ret->who.certificate, mem, &err) == 0 &&
                  grant_decode(&ret->grant, ret->certificate.grant.body, mem, &err) == 0;
@@ -273,7 +273,7 @@ int kith_cluster_rotate(struct kith *k)
 
     if (!peer)
         return status;
-    status = operator_dir_read_cluster(k, &keys);
+    status = operator_dir_read_cluster(&k->conn, &keys);
     if (status == KITH_DONE)
         status = rotate(k, &keys, *peer, &mem);
     if (status == KITH_DONE) {

@@ -17,8 +17,8 @@ int kith_backup(struct kith *k)
         return kith_failed("cannot determine the working directory: %s; give an absolute path",
                            strerror(errno));
     if (!args_has(&k->args, FLAG_TIMEOUT)) {
-        k->args.given |= FLAG_BIT(FLAG_TIMEOUT);
-        k->args.number[FLAG_TIMEOUT] = BACKUP_TIMEOUT_MS;
+        k->conn.options.has_timeout = true;
+        k->conn.options.timeout_ms = BACKUP_TIMEOUT_MS;
     }
     struct backup request = {
         .path = bytes_str(here ? arena_printf(&k->mem, "%s/%s", here, path) : path)};

@@ -270,7 +270,7 @@ int drill_run(struct kith *k, struct restore_backup request)
     int status = prepare(&d);
 
     if (status == KITH_DONE) {
-        k->has_changed = true;
+        k->conn.has_changed = true;
         handle_signals(on_signal);
         signal(SIGPIPE, SIG_IGN);
         status = rehearse(&d);

@@ -114,7 +114,7 @@ static const void *ask_resuming(struct pushing *p, enum wire_kind kind, const vo
         kith_failed("cannot push %s: " BYTES_FMT, p->name,
                     BYTES_ARG(((const struct failed *)a.answer)->text));
     else
-        kith_failed("cannot push %s: %s", p->name, kith_client_why(p->k->client));
+        kith_failed("cannot push %s: %s", p->name, kith_client_why(p->k->conn.client));
     return NULL;
 }
 

@@ -1,7 +1,7 @@
 /* The verbs about bridges between clusters. A token's secret is made here and goes to no peer of this cluster. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
-#include "cmd/kith/operator_dir.h"
+#include "connection/operator_dir.h"
 #include "os/file.h"
 #include "pki/armor.h"
 #include "store/identity.h"
@@ -60,7 +60,8 @@ static int print_token(struct kith *k, const struct bridge_invited *says, const 
                name, until.s);
     armor_write(&text, LABEL, buf_bytes(&encoded));
     if (path)
-        status = operator_dir_write(k, path, buf_bytes(&text));
+        status =
+            operator_dir_write(&k->conn, path, buf_bytes(&text), args_has(&k->args, FLAG_FORCE));
     if (path && status == KITH_DONE)
         kith_tell("wrote %s", path);
     if (object_wanted(k))

@@ -1,7 +1,7 @@
 /* The verbs about where data may go: residency and cluster place. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "cmd/kith/operator_dir.h"
+#include "connection/operator_dir.h"
 #include "spec/residency_file.h"
 #include "view/view.h"
 #include "wire/text.h"
@@ -57,7 +57,7 @@ int kith_cluster_place(struct kith *k)
     if (says.place.len == 0 || says.place.len > PLACE_BODY_PLACE_MAX || !wire_text_ok(says.place))
         return kith_usage(k, "PLACE must be a location such as EU or EU/DE, up to %d bytes",
                           PLACE_BODY_PLACE_MAX);
-    int status = operator_dir_read_cluster(k, &keys);
+    int status = operator_dir_read_cluster(&k->conn, &keys);
 
     if (status)
         return status;

@@ -340,7 +340,7 @@ static int begin(struct kith *k)
     struct cluster_keys keys = {0};
     struct buf path = {0};
     const char *addr = own_addr(k);
-    bool known = operator_dir_path(k, &path, OPERATOR_DIR_CLUSTER_FILE) &&
+    bool known = operator_dir_path(&k->conn, &path, OPERATOR_DIR_CLUSTER_FILE) &&
                  access(buf_cstr(&path), F_OK) == 0;
     int status = addr ? KITH_DONE : KITH_FAILED;
 
@@ -350,7 +350,7 @@ static int begin(struct kith *k)
         return status;
     }
     if (status == KITH_DONE)
-        status = known ? operator_dir_read_cluster(k, &keys) : issue_cluster(k, &keys);
+        status = known ? operator_dir_read_cluster(&k->conn, &keys) : issue_cluster(k, &keys);
     if (status == KITH_DONE && !is_set_up())
         status = found(k, &keys, addr);
     else if (status == KITH_DONE && !answers(k))

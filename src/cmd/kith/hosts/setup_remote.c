@@ -2,7 +2,6 @@
 #include "base/ipaddr.h"
 #include "client/address.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/connect.h"
 #include "cmd/kith/hosts/setup.h"
 #include "cmd/kith/issue.h"
 #include "cmd/kith/object.h"
@@ -71,22 +70,23 @@ static void token_for_host(void *user, struct buf *out, const struct bytes *seed
 static int load_context(struct setup *s)
 {
     struct kith *k = s->k;
-    const char *name = connect_named_context(k), *base = operator_dir_base(k, &k->mem);
+    const char *name = ask_named_context(k), *base = operator_dir_base(&k->conn, &k->mem);
 
     if (!name && base)
         name = contexts_current(base, &k->mem);
     if (!name || strcmp(name, CONTEXTS_LOCAL) == 0)
         name = "default";
-    if (operator_dir_load_context(k, name, &k->context, /* may_be_new= */ true))
+    if (operator_dir_load_context(&k->conn, name, &k->context, /* may_be_new= */ true))
         return KITH_FAILED;
-    if (!operator_dir_has_cluster(k, k->context.directory))
-        return k->context.hosts_n || connect_named_context(k) || !operator_dir_has_cluster(k, base)
+    if (!operator_dir_has_cluster(&k->conn, k->context.directory))
+        return k->context.hosts_n || ask_named_context(k) ||
+                       !operator_dir_has_cluster(&k->conn, base)
                    ? KITH_DONE
                    : kith_failed(
                          "%s has the keys of a cluster that is in no context. To add hosts to it, run `kith context create default ssh://MEMBER` and copy " OPERATOR_DIR_CLUSTER_FILE
                          " to %s. To create another cluster, pass --context NAME",
                          base, k->context.directory);
-    if (operator_dir_read_cluster(k, &s->keys))
+    if (operator_dir_read_cluster(&k->conn, &s->keys))
         return KITH_FAILED;
     if (s->keys.unconfirmed)
         return kith_failed(
@@ -138,7 +138,7 @@ static int run(struct setup *s)
         ok = provision_add(p, kith_word(k, i));
     ok = ok && provision_run(p);
     /* Also after a failure, so that the next command finds the hosts that have joined. */
-    if (is_new && k->context.hosts_n && operator_dir_use_context(k, k->context.name))
+    if (is_new && k->context.hosts_n && operator_dir_use_context(&k->conn, k->context.name))
         return KITH_FAILED;
     if (ok)
         return print_result(k, p, ask_now() - start_us);
@@ -178,7 +178,7 @@ static int dial(struct kith *k)
 {
     const char *addresses[CONTEXTS_HOSTS_MAX];
 
-    connect_addresses(k, addresses);
+    connection_addresses(&k->conn, addresses);
     const char *path =
         address_ipc_path(addresses[0]) ? address_ipc_path(addresses[0]) : addresses[0];
     int error = ssh_tunnel_serve(path);

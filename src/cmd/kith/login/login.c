@@ -1,12 +1,9 @@
 /* The verbs login and logout. */
-#include "cmd/kith/login/login.h"
-
 #include "cmd/kith/ask.h"
 #include "cmd/kith/login/oidc.h"
-#include "cmd/kith/operator_dir.h"
+#include "connection/operator_dir.h"
 #include "oidc/fetch.h"
 #include "os/file.h"
-#include "spec/encoding.h"
 #include "wire/gen/access.h"
 
 #include <errno.h>
@@ -15,44 +12,6 @@
 #include <unistd.h>
 
 #define BROWSER_MS (5 * 60 * 1000) /* how long a person may take to log in */
-
-/* As it was pasted, or printed into a file. */
-static void trim(struct buf *text)
-{
-    size_t from = 0;
-
-    encoding_make_plain(text);
-    while (text->len && text->data[text->len - 1] <= ' ')
-        text->len--;
-    while (from < text->len && text->data[from] <= ' ')
-        from++;
-    if (from)
-        memmove(text->data, text->data + from, text->len -= from);
-}
-
-static bool read_kept(const struct kith *k, struct buf *ret)
-{
-    struct buf path = {0};
-    bool found = operator_dir_path(k, &path, LOGIN_FILE) &&
-                 file_read(ret, buf_cstr(&path), KEYFILE_MAX_BYTES) == 0;
-
-    buf_deinit(&path);
-    return found;
-}
-
-bool login_read_token(const struct kith *k, struct buf *ret)
-{
-    const char *given = k->token ? k->token : getenv("KITH_TOKEN");
-
-    if (!k->token && args_has(&k->args, FLAG_KEY))
-        return false;
-    if (given && *given)
-        buf_str(ret, given);
-    else if (!read_kept(k, ret))
-        return false;
-    trim(ret);
-    return true;
-}
 
 /* ---- login ---- */
 
@@ -74,7 +33,7 @@ static int read_given(const char *path, struct buf *ret)
         if (r < 0)
             return kith_failed("cannot read %s: %s", path, strerror(-r));
     }
-    trim(ret);
+    operator_dir_trim_token(ret);
     if (!ret->len || memchr(ret->data, '\n', ret->len))
         return kith_failed("this is not an API token from `kith token create`, which is one "
                            "line. A join token is for `kith key new` or kithd --token");
@@ -85,12 +44,12 @@ static int write_kept(struct kith *k, struct buf *token)
 {
     struct buf path = {0};
 
-    if (!operator_dir_path(k, &path, LOGIN_FILE))
+    if (!operator_dir_path(&k->conn, &path, OPERATOR_DIR_LOGIN_FILE))
         return kith_failed(
             "there is no home directory: name the operator's directory with --dir or KITH_DIR");
-    k->args.given |= FLAG_BIT(FLAG_FORCE); /* it takes the place of the login before */
     buf_byte(token, '\n');
-    int status = operator_dir_write(k, buf_cstr(&path), buf_bytes(token));
+    int status =
+        operator_dir_write(&k->conn, buf_cstr(&path), buf_bytes(token), /* replace= */ true);
 
     buf_deinit(&path);
     if (status == KITH_DONE && getenv("KITH_TOKEN"))
@@ -103,11 +62,11 @@ static int keep(struct kith *k, struct buf *token)
 {
     int status;
 
-    k->token = buf_cstr(token);
+    k->conn.options.token = buf_cstr(token);
     const struct identity_told *who =
         ask(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
 
-    k->token = NULL;
+    k->conn.options.token = NULL;
     if (!who)
         return status;
     status = write_kept(k, token);
@@ -214,13 +173,13 @@ static void revoke_own(struct kith *k, struct buf *token)
 {
     int status;
 
-    trim(token);
-    k->token = buf_cstr(token);
+    operator_dir_trim_token(token);
+    k->conn.options.token = buf_cstr(token);
     if (ask(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, &status))
         kith_tell("the token is revoked");
     else
         kith_tell("the token was not revoked, only removed from this machine");
-    k->token = NULL;
+    k->conn.options.token = NULL;
 }
 
 int kith_logout(struct kith *k)
@@ -232,7 +191,8 @@ int kith_logout(struct kith *k)
     if (given && *given && args_has(&k->args, FLAG_REVOKE)) {
         status =
             ask_and_show(k, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, WIRE_DONE, VIEW_LIST);
-    } else if (!read_kept(k, &token) || !operator_dir_path(k, &path, LOGIN_FILE)) {
+    } else if (!operator_dir_read_login(&k->conn, &token) ||
+               !operator_dir_path(&k->conn, &path, OPERATOR_DIR_LOGIN_FILE)) {
         kith_tell("you are not logged in");
     } else {
         if (args_has(&k->args, FLAG_REVOKE))

@@ -309,14 +309,13 @@ static void check_daemon(struct doctor *d)
     struct kith *k = d->k;
     const char *named = named_socket(k);
 
-    k->args.given |= FLAG_BIT(FLAG_ADDR);
-    k->args.text[FLAG_ADDR] = named ? named
+    k->conn.options.address = named ? named
                               : strcmp(d->data, DATA_DIRECTORY) == 0
                                   ? DEFAULT_SOCKET
                                   : arena_printf(&k->mem, "%s/kithd.sock", d->data);
     struct ask a = {.result = KITH_CLIENT_TIMEOUT};
 
-    if (access(k->args.text[FLAG_ADDR], F_OK) == 0)
+    if (access(k->conn.options.address, F_OK) == 0)
         a = ask_once(k, WIRE_GET_INFO, &(struct get_info){0}, CONNECT_MS);
     d->daemon = !a.result && a.kind == WIRE_INFO ? a.answer : NULL;
     if (d->daemon)
@@ -327,7 +326,7 @@ static void check_daemon(struct doctor *d)
     else
         findings_add(&d->findings, FINDING_WARNING, "daemon",
                      "See `systemctl status kithd`. `kith setup` sets a new host up.",
-                     "kithd does not respond at %s%s", k->args.text[FLAG_ADDR],
+                     "kithd does not respond at %s%s", k->conn.options.address,
                      geteuid() ? "; run this as root" : "");
 }
 

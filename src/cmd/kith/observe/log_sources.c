@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/older_daemon.h"
+#include "connection/older_daemon.h"
 #include "wire/frame.h"
 
 #include <string.h>
@@ -94,7 +94,7 @@ static void warn_of_unsearched(struct log_sources *s, const struct log_list *lis
 static const struct log_list *add_stored(struct kith *k, struct log_sources *s, const char *word)
 {
     const struct log_list *list =
-        older_daemon_find(k, ask_timeout_ms(k, ASK_TIMEOUT_MS))
+        older_daemon_find(&k->conn, ask_timeout_ms(k, ASK_TIMEOUT_MS))
             ? NULL
             : try_request(k, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word)}, WIRE_LOG_LIST);
 
@@ -134,7 +134,8 @@ static void find_of_service(struct kith *k, struct log_sources *s, const char *w
     add_instances(s, current);
     bool stored = (s->with_former || !has_instances) && add_stored(k, s, word);
 
-    if (!stored && !has_instances && !older_daemon_find(k, ask_timeout_ms(k, ASK_TIMEOUT_MS))) {
+    if (!stored && !has_instances &&
+        !older_daemon_find(&k->conn, ask_timeout_ms(k, ASK_TIMEOUT_MS))) {
         add_unresolved(s, word); /* lists omit the instances that the caller may not see */
         return;
     }

@@ -3,7 +3,6 @@
 
 #include "client/address.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/connect.h"
 #include "cmd/kith/observe/reach.h"
 #include "remote/ssh.h"
 
@@ -65,13 +64,13 @@ static enum probe_result judge(enum kith_client_result r, const struct client_se
 
 static void blame(struct kith *k, struct probe_peer *p, enum kith_client_result r)
 {
-    p->seen = client_seen(k->client);
+    p->seen = client_seen(k->conn.client);
     p->result = judge(r, &p->seen);
     look_again(p, args_has(&k->args, FLAG_INSECURE));
     p->why = p->result == PROBE_SILENT ? "it accepted the connection, but the handshake timed out"
              : p->result == PROBE_STRANGER
                  ? "it accepted the connection, but sent no ZeroMQ greeting"
-                 : arena_str(&k->mem, bytes_str(kith_client_why(k->client)));
+                 : arena_str(&k->mem, bytes_str(kith_client_why(k->conn.client)));
 }
 
 /* ---- round trips ---- */
@@ -137,8 +136,8 @@ static const void *fetch(struct kith *k, enum wire_kind kind, const void *reques
 
 static void probe_one(struct kith *k, struct probe_peer *p)
 {
-    enum kith_client_result r =
-        connect_one(k, p->addr, ask_timeout_ms(k, ASK_TIMEOUT_MS), /* any_version= */ true);
+    enum kith_client_result r = connection_open_address(
+        &k->conn, p->addr, ask_timeout_ms(k, ASK_TIMEOUT_MS), /* any_version= */ true);
 
     if (r) {
         blame(k, p, r);
@@ -146,7 +145,7 @@ static void probe_one(struct kith *k, struct probe_peer *p)
         p->info = fetch(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO);
         p->members =
             fetch(k, WIRE_GET_MEMBERS, &(struct get_members){.all = true}, WIRE_MEMBER_LIST);
-        p->seen = client_seen(k->client);
+        p->seen = client_seen(k->conn.client);
     }
     ask_hang_up(k);
 }
@@ -170,7 +169,8 @@ static bool is_address(struct kith *k, struct probe_peer *p)
 int kith_probe(struct kith *k)
 {
     const char *defaults[CONTEXTS_HOSTS_MAX];
-    uint32_t n = k->args.words_n > 0 ? (uint32_t)k->args.words_n : connect_addresses(k, defaults);
+    uint32_t n =
+        k->args.words_n > 0 ? (uint32_t)k->args.words_n : connection_addresses(&k->conn, defaults);
     struct probe_report r = {.peers = arena_array(&k->mem, n, sizeof(*r.peers)), .peers_n = n};
     bool good = true;
 

@@ -1,7 +1,7 @@
-#ifndef KITH_CMD_KITH_OLDER_DAEMON_H
-#define KITH_CMD_KITH_OLDER_DAEMON_H
+#ifndef KITH_CONNECTION_OLDER_DAEMON_H
+#define KITH_CONNECTION_OLDER_DAEMON_H
 /* A daemon of an earlier release does not respond to unknown requests, and ignores unknown fields. */
-#include "cmd/kith/ask.h"
+#include "connection/connection.h"
 
 struct older_daemon {
     const char *version; /* such as "0.2" */
@@ -9,10 +9,10 @@ struct older_daemon {
 };
 
 /* NULL: the connected daemon is not older, or that cannot be found out. It costs a request. */
-const struct older_daemon *older_daemon_find(struct kith *k, int timeout_ms);
+const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms);
 
 /* What the connected daemon would ignore in this request, as in "hosts ... do not support X"; NULL: nothing. */
-const char *older_daemon_ignores(struct kith *k, enum wire_kind kind, const void *request,
+const char *older_daemon_ignores(struct connection *conn, enum wire_kind kind, const void *request,
                                  int timeout_ms);
 
 #endif

@@ -1,32 +1,32 @@
-#include "cmd/kith/older_daemon.h"
+#include "connection/older_daemon.h"
 
-#include "cmd/kith/login/login.h"
+#include "connection/operator_dir.h"
 #include "control/commands/validate.h"
 #include "pki/keys.h"
 
 static const struct older_daemon releases[] = {{"0.1", 1}, {"0.2", 3}};
 
-static bool has_token(const struct kith *k)
+static bool has_token(const struct connection *conn)
 {
     struct buf token = {0};
-    bool has = login_read_token(k, &token);
+    bool has = operator_dir_read_token(conn, &token);
 
     keys_wipe(token.data, token.len);
     buf_deinit(&token);
     return has;
 }
 
-const struct older_daemon *older_daemon_find(struct kith *k, int timeout_ms)
+const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms)
 {
     /* 0.1 answers nothing that comes with a token, and a later daemon may refuse the request and log that. */
-    if (has_token(k))
+    if (has_token(conn))
         return NULL;
-    struct ask a = ask_once(k, WIRE_GET_INFO, &(struct get_info){0}, timeout_ms);
-    const struct info *info = a.result == KITH_CLIENT_OK && a.kind == WIRE_INFO ? a.answer : NULL;
+    const struct info *info =
+        connection_query(conn, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, timeout_ms);
 
     for (size_t i = 0; info && i < sizeof(releases) / sizeof(*releases); i++) {
         if (bytes_starts(info->version,
-                         bytes_str(arena_printf(&k->mem, "%s.", releases[i].version))))
+                         bytes_str(arena_printf(conn->mem, "%s.", releases[i].version))))
             return &releases[i];
     }
     return NULL;
@@ -51,12 +51,12 @@ static const char *ignored_at(uint32_t feature, enum wire_kind kind, const void 
     return ret;
 }
 
-const char *older_daemon_ignores(struct kith *k, enum wire_kind kind, const void *request,
+const char *older_daemon_ignores(struct connection *conn, enum wire_kind kind, const void *request,
                                  int timeout_ms)
 {
-    const struct older_daemon *older = ignored_at(releases[0].feature, kind, request, &k->mem)
-                                           ? older_daemon_find(k, timeout_ms)
+    const struct older_daemon *older = ignored_at(releases[0].feature, kind, request, conn->mem)
+                                           ? older_daemon_find(conn, timeout_ms)
                                            : NULL;
 
-    return older ? ignored_at(older->feature, kind, request, &k->mem) : NULL;
+    return older ? ignored_at(older->feature, kind, request, conn->mem) : NULL;
 }
