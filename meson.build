@@ -111,7 +111,7 @@ folders = [
     'os', 'store', 'spec', 'view', 'query', 'bus/replicator',                 # layer 5
     'peer', 'runtime', 'compose', 'bus/rule_file', 'oidc',                    # layer 6
     'daemon', 'sim', 'client', 'profiler', 'remote',                          # layer 7
-    'http', 'api/dns', 'connection',                                          # layer 8
+    'http', 'api/dns', 'connection', 'runner', 'image', 'backup',             # layer 8
     'api/consul', 'api/v1', 'api/ui',                                         # layer 9
 ]
 foreach folder : folders

@@ -15,7 +15,7 @@ LIBRARIES = {
     "pki": {"sodium", "arpa"}, "auth": {"sodium", "arpa"}, "audit": {"sodium"}, "state": {"sodium"}, "metrics/forecast": {"math"},
     "jsonschema": {"jansson", "float"}, "regex": {"pcre2"},
     "gossip": {"zstd"}, "bus/rpc": {"jansson"},
-    "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml"}, "view": {"jansson"},
+    "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml", "jansson"}, "view": {"jansson"},
     "compose": {"yaml", "jansson"}, "oidc": {"jansson"},
     "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},

@@ -12,8 +12,8 @@ ALLOWED = {
     "src/runner/child.c": "an instance changes its user and cgroup between clone() and exec()",
     "src/daemon/pid1.c": "it is the init process of a container, and its child becomes the daemon",
     "src/image/image_work.c": "a signal handler removes temporary files, and may only call _Fork()",
-    "src/cmd/kith-init/kith_init.c": "kith-init links nothing but libc",
-    "src/cmd/kith-init/kith_init_call.c": "kith-init links nothing but libc",
+    "src/runner/init/init.c": "kith-init links nothing but libc",
+    "src/runner/init/init_commands.c": "kith-init links nothing but libc",
 }
 CALL = re.compile(r"(?<![\w.>])(v?fork|_Fork|forkpty|clone3?|posix_spawnp?|popen|system|daemon)\(|\bsyscall\(\s*SYS_(clone3?|v?fork)\b")
 NOT_CODE = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S)

@@ -4,142 +4,29 @@ version_dep = declare_dependency(compile_args: '-DKITH_VERSION="@0@"'.format(mes
 # Data that is no part of the repository lies beside the source tree.
 source_root_dep = declare_dependency(compile_args: '-DKITH_SOURCE_ROOT="@0@"'.format(meson.project_source_root()))
 
-# It is started for every process of a service and every health check's program: to load libraries, or a file of the size that
-# all of Kith's would give, takes longer than what it does. So it is static, of these parts alone.
-run_parts = files(
-    '../base/arena.c',
-    '../base/ascii.c',
-    '../base/base64.c',
-    '../base/buf.c',
-    '../base/bytes.c',
-    '../base/capabilities.c',
-    '../base/json_writer.c',
-    '../base/label.c',
-    '../base/mem.c',
-    '../base/own_user.c',
-    '../base/rng.c',
-    '../base/ulid.c',
-    '../base/volume_names.c',
-    '../network/network_range.c',
-    '../os/clock.c',
-    '../os/file.c',
-    '../os/logfmt.c',
-    '../os/procfs.c',
-    '../os/spawn.c',
-    '../wire/codec.c',
-    '../wire/image_reference.c',
-    '../wire/print.c',
-    '../wire/skim.c',
-    '../wire/text.c',
-    '../wire/value.c',
-) + kith_runtime_sources
-foreach output : wire_generated.to_list()
-    if fs.name(output.full_path()) in ['member.c', 'network.c', 'run.c', 'service.c', 'trust.c']
-        run_parts += output
-    endif
-endforeach
-run_link = ['-l:libmsgpackc.a']
-if get_option('b_sanitize') == 'none'
-    run_link += ['-static', '-Wl,-z,noseparate-code']
-endif
+# It is started for every instance and every health check, and loading shared libraries would take longer than its work.
+run_link = get_option('b_sanitize') == 'none' ? ['-static', '-Wl,-z,noseparate-code'] : []
 programs += {'kith-run': {
-    'sources': files(
-        'kith-run/main.c',
-        '../runner/arp.c',
-        '../runner/attach.c',
-        '../runner/call.c',
-        '../runner/cdi.c',
-        '../runner/check.c',
-        '../runner/child.c',
-        '../runner/clean.c',
-        '../runner/connect.c',
-        '../runner/container.c',
-        '../runner/devices.c',
-        '../runner/end.c',
-        '../runner/fetch.c',
-        '../runner/files.c',
-        '../runner/floating.c',
-        '../runner/guard.c',
-        '../runner/handover.c',
-        '../runner/hook.c',
-        '../runner/isolation.c',
-        '../runner/lease.c',
-        '../runner/measure.c',
-        '../runner/mounts.c',
-        '../runner/network.c',
-        '../runner/output.c',
-        '../runner/probe.c',
-        '../runner/reload.c',
-        '../runner/rsh.c',
-        '../runner/secrets.c',
-        '../runner/tool.c',
-        '../runner/user.c',
-        '../runner/volume.c',
-        '../runner/volume_sync.c',
-    ) + run_parts,
-    'deps': [declare_dependency(link_args: run_link, sources: wire_headers), version_dep],
+    'sources': files('kith-run/main.c'),
+    'deps': [kith_runner_dep, declare_dependency(link_args: run_link), version_dep],
     'install': get_option('libexecdir') / 'kith', # kithd finds it there, or beside itself
 }}
 
-# Both stand beside kith-run, which calls them for containers. No library of an image can be counted on.
+# These are installed next to kith-run, which calls them.
 programs += {'kith-image': {
-    'sources': files(
-        'kith-image/main.c',
-        '../image/image_accept.c',
-        '../image/image_artifact.c',
-        '../image/image_blobs.c',
-        '../image/image_catalog_file.c',
-        '../image/image_cdi.c',
-        '../image/image_compression.c',
-        '../image/image_description.c',
-        '../image/image_fetch.c',
-        '../image/image_inspect.c',
-        '../image/image_json.c',
-        '../image/image_layers.c',
-        '../image/image_login.c',
-        '../image/image_link.c',
-        '../image/image_peers.c',
-        '../image/image_resolve.c',
-        '../image/image_source.c',
-        '../image/image_sweep.c',
-        '../image/image_tool.c',
-        '../image/image_zstd.c',
-    ),
-    'deps': [kith_daemon_dep, kith_spec_dep, curl_header, jansson, sodium, zstd, version_dep],
+    'sources': files('kith-image/main.c'),
+    'deps': [kith_image_dep, version_dep],
     'install': get_option('libexecdir') / 'kith',
 }}
 programs += {'kith-backup': {
-    'sources': files(
-        'kith-backup/main.c',
-        '../backup/backup_job.c',
-        '../backup/backup_task.c',
-        '../backup/local_copy.c',
-        '../backup/pausing.c',
-        '../backup/pool.c',
-        '../backup/pool_clone.c',
-        '../backup/pool_convert.c',
-        '../backup/pool_mirror.c',
-        '../backup/pool_plain.c',
-        '../backup/pool_rsync.c',
-        '../backup/pool_set.c',
-        '../backup/pool_snapshots.c',
-        '../backup/pool_tasks.c',
-        '../backup/pool_transfer.c',
-        '../backup/restic.c',
-        '../backup/restoring.c',
-        '../backup/saving.c',
-        '../backup/secrets_file.c',
-        '../backup/subprocess.c',
-        '../backup/tree_scan.c',
-        '../backup/write_limit.c',
-    ),
-    'deps': [kith_daemon_dep, kith_view_dep, jansson, sodium, version_dep],
+    'sources': files('kith-backup/main.c'),
+    'deps': [kith_backup_dep, version_dep],
     'install': get_option('libexecdir') / 'kith',
 }}
 programs += {'kith-init': {
-    'sources': files('kith-init/kith_init.c', 'kith-init/kith_init_call.c', 'kith-init/sealed_words.c'),
-    'deps': [declare_dependency(link_args: '-static')],
-    'options': ['b_sanitize=none', 'b_coverage=false'],
+    'sources': files('kith-init/main.c'),
+    'deps': [kith_init_dep, declare_dependency(link_args: '-static')],
+    'options': kith_init_options,
     'install': get_option('libexecdir') / 'kith',
 }}
 
@@ -158,16 +45,6 @@ protocols_dep = declare_dependency(
 
 kith_files = files(
     '../bus/server/bus_growing.c',
-    '../image/image_builder.c',
-    '../image/image_compression.c',
-    '../image/image_description.c',
-    '../image/image_docker_store.c',
-    '../image/image_files.c',
-    '../image/image_inspect.c',
-    '../image/image_local.c',
-    '../image/image_pack.c',
-    '../image/image_work.c',
-    '../image/image_zstd.c',
     'kith/access/access.c',
     'kith/access/audit.c',
     'kith/access/audit_residency.c',
@@ -249,7 +126,6 @@ kith_files = files(
     'kith/ports.c',
     'kith/program.c',
     'kith/register.c',
-    'kith/service_schema.c',
     'kith/short_names.c',
     'kith/show.c',
     'kith/suggest.c',
@@ -268,7 +144,7 @@ kith_files = files(
     'kith/verbs_trust.c',
     'kith/verbs_volume.c',
 )
-kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
+kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_image_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
 programs += {'kith': {
@@ -351,14 +227,8 @@ programs += {'kith-earn': {
 }}
 
 programs += {'kith-sim': {
-    'sources': files(
-        'kith-sim/main.c',
-        'kith-sim/sim_heap.c',
-        'kith-sim/sim_latency.c',
-        'kith-sim/sim_report.c',
-        'kith-sim/sim_scenario.c',
-    ),
-    'deps': [kith_sim_dep, kith_os_dep, kith_spec_dep, source_root_dep],
+    'sources': files('kith-sim/main.c'),
+    'deps': [kith_sim_dep, source_root_dep],
 }}
 
 # What of it has faults to plant: every file that says PLANTED (src/base/plant.h).
@@ -387,13 +257,9 @@ programs += {'kithd': {
         'kithd/kithd.c',
         'kithd/kithd_dns.c',
         'kithd/kithd_flags.c',
-        'kithd/kithd_history.c',
         'kithd/kithd_http.c',
-        'kithd/kithd_network.c',
         'kithd/kithd_pages.c',
-        'kithd/kithd_shares.c',
         'kithd/kithd_start.c',
-        'kithd/listen_addresses.c',
     ),
     'deps': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep, kith_http_dep, kith_api_dns_dep, kith_daemon_dep, kith_spec_dep, kith_store_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, protocols_dep, version_dep],
     'install': get_option('sbindir'),

@@ -55,6 +55,7 @@ kith_daemon_sources = files(
     'net/dial.c',
     'net/handshake.c',
     'net/links.c',
+    'net/listen_addresses.c',
     'net/queue.c',
     'net/routes.c',
     'net/server_sockets.c',

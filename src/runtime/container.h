@@ -4,7 +4,7 @@
  * The configuration of a container for runc: config.json of the OCI runtime specification 1.0. This module only writes
  * text; src/runner prepares the files, mounts and devices that the text refers to.
  *
- * runc always starts kith-init (src/cmd/kith-init/kith_init.c), which either stays process 1 or replaces itself with
+ * runc always starts kith-init (runner/init/init.h), which either stays process 1 or replaces itself with
  * the program. Root has podman's capabilities, or Docker's in a stack. Other users may bind ports below 1024.
  */
 #include "base/buf.h"

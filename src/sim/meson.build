@@ -12,6 +12,9 @@ kith_sim = static_library(
         'disk.c',
         'disturb.c',
         'faults.c',
+        'io/sim_latency.c',
+        'io/sim_report.c',
+        'io/sim_scenario.c',
         'measure.c',
         'measure_load.c',
         'measure_placed.c',
@@ -41,6 +44,6 @@ kith_sim = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_peer_dep, kith_spec_dep],
+    dependencies: [kith_os_dep, kith_peer_dep, kith_spec_dep],
 )
-kith_sim_dep = declare_dependency(link_with: kith_sim, include_directories: kith_inc, dependencies: [kith_peer_dep, kith_spec_dep])
+kith_sim_dep = declare_dependency(link_with: kith_sim, include_directories: kith_inc, dependencies: [kith_os_dep, kith_peer_dep, kith_spec_dep])

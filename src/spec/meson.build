@@ -7,6 +7,8 @@ kith_spec = static_library(
         'batch_file.c',
         'cdi_file.c',
         'config.c',
+        'host_shares.c',
+        'keys/service_schema.c',
         'container_settings.c',
         'encoding.c',
         'errors.c',
@@ -52,10 +54,10 @@ kith_spec = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_network_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_graph_dep, kith_calendar_dep, kith_jsonschema_dep, fyaml],
+    dependencies: [kith_network_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_graph_dep, kith_calendar_dep, kith_jsonschema_dep, fyaml, jansson],
 )
 kith_spec_dep = declare_dependency(
     link_with: kith_spec,
     include_directories: kith_inc,
-    dependencies: [kith_network_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_graph_dep, kith_calendar_dep, kith_jsonschema_dep, fyaml],
+    dependencies: [kith_network_dep, kith_wire_dep, kith_flags_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_graph_dep, kith_calendar_dep, kith_jsonschema_dep, fyaml, jansson],
 )

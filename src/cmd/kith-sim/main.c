@@ -3,14 +3,14 @@
  */
 #include "base/mem.h"
 #include "base/plant.h"
-#include "cmd/kith-sim/sim_heap.h"
-#include "cmd/kith-sim/sim_latency.h"
-#include "cmd/kith-sim/sim_report.h"
-#include "cmd/kith-sim/sim_scenario.h"
 #include "pki/keys.h"
 #include "sim/churn_check.h"
+#include "sim/io/sim_latency.h"
+#include "sim/io/sim_report.h"
+#include "sim/io/sim_scenario.h"
 
 #include <getopt.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -293,6 +293,18 @@ static double seconds(void)
     return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
+/* There in builds with AddressSanitizer only, which has an allocator of its own (sanitizer/allocator_interface.h). */
+extern size_t __sanitizer_get_current_allocated_bytes(void) __attribute__((weak));
+
+/* What this process has allocated and not freed, without the overhead of the sanitizers. */
+static size_t heap_bytes(void)
+{
+    if (__sanitizer_get_current_allocated_bytes)
+        return __sanitizer_get_current_allocated_bytes();
+    struct mallinfo2 all = mallinfo2();
+    return all.uordblks + all.hblkhd;
+}
+
 static double largest(void)
 {
     struct rusage used;
@@ -317,7 +329,7 @@ static bool run_seed(const struct options *o, const struct sim_scenario *scenari
     options.counters = (uint32_t)o->counters;
     options.until_us = (kith_time)o->until_s * KITH_SEC;
     options.map = map;
-    options.heap = sim_heap;
+    options.heap = heap_bytes;
     options.rival = o->rival;
     options.datagrams = o->datagrams;
     options.trace = o->trace ? &trace : NULL;
@@ -356,6 +368,13 @@ static bool run_seed(const struct options *o, const struct sim_scenario *scenari
     return ok;
 }
 
+/* Data that is not part of the repository is stored next to the source tree. */
+static const char *data_directory(void)
+{
+    const char *named = getenv("KITH_DATA");
+    return named ? named : KITH_SOURCE_ROOT "/../shared/data";
+}
+
 int main(int argc, char **argv)
 {
     struct options o = {.seeds = 1};
@@ -384,7 +403,7 @@ int main(int argc, char **argv)
         return 2;
     struct sim_latency latency = {0};
     bool planetlab = scenario.loaded && scenario.scenario.latency == SCENARIO_LATENCY_PLANETLAB;
-    if (planetlab && sim_latency_load(&latency) != 0)
+    if (planetlab && sim_latency_load(&latency, data_directory()) != 0)
         return 77;
     uint64_t bad = 0;
     for (uint64_t i = 0; i < o.seeds; i++) {

@@ -3,7 +3,7 @@
 #include "cmd/kith/aliases.h"
 #include "cmd/kith/groups.h"
 #include "cmd/kith/help.h"
-#include "cmd/kith/service_schema.h"
+#include "spec/keys/service_schema.h"
 #include "view/roff.h"
 
 #include <string.h>

@@ -7,9 +7,9 @@
 #include "api/dns/dns.h"
 #include "api/ui/web.h"
 #include "api/v1/native_routes.h"
+#include "base/default_ports.h"
 #include "base/mem.h"
 #include "cmd/kithd/kithd_flags.h"
-#include "cmd/kithd/kithd_history.h"
 #include "cmd/kithd/kithd_pages.h"
 #include "cmd/kithd/kithd_start.h"
 #include "daemon/actor_message.h"
@@ -25,6 +25,7 @@
 #include "http/api_token.h"
 #include "http/http.h"
 #include "http/tls.h"
+#include "network/network_range.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "pki/keys.h"
@@ -206,6 +207,51 @@ static void fill_own_address(struct zone_config *zone, const char *address)
                                                                    : AF_UNSPEC;
 }
 
+static void stop_container_dns(struct kithd_network *n)
+{
+    dns_stop(n->dns);
+    n->dns = NULL;
+}
+
+static int serve_names(void *arg, const struct network_plan *plan, struct buf *why)
+{
+    struct kithd_network *n = arg;
+
+    if (n->block != plan->block)
+        stop_container_dns(n);
+    n->block = plan->block;
+    if (!plan->block)
+        return 0;
+    bool fresh = n->dns == NULL;
+
+    if (fresh) {
+        snprintf(n->address, sizeof n->address, "%s:%d", ipv4_text(block_gateway(plan->block)).s,
+                 PORT_RESOLVER);
+        n->dns = dns_open(&n->dns_config, why);
+    }
+    if (n->dns == NULL)
+        return 1;
+    dns_set_plan(n->dns, plan);
+    if (fresh)
+        dns_start(n->dns);
+    return 0;
+}
+
+/* Wires the actor of the private networks to a DNS server for containers, with the settings of `dns`. */
+static void init_network(struct kithd_network *n, const struct dns_config *dns, const char *data,
+                         const struct ulid *node, uint32_t mtu)
+{
+    *n = (struct kithd_network){
+        .actor = {.data = data, .node = *node, .mtu = mtu, .serve_names = serve_names, .arg = n},
+        .dns_config = *dns,
+        .addresses = {n->address},
+    };
+    n->dns_config.addresses = n->addresses;
+    n->dns_config.addresses_n = 1;
+    n->dns_config.rate = 0;
+    n->dns_config.for_containers = true;
+}
+
 static int open_dns(struct daemon *d)
 {
     struct buf why = {0};
@@ -227,8 +273,7 @@ static int open_dns(struct daemon *d)
     for (unsigned i = 0; i < f->domains_n; i++)
         d->dns_config.respond.zone.domains[i].datacenter = d->flags.http.datacenter;
     fill_own_address(&d->dns_config.respond.zone, d->flags.advertise);
-    kithd_network_init(&d->network, &d->dns_config, d->flags.data, &d->identity.id,
-                       d->flags.network_mtu);
+    init_network(&d->network, &d->dns_config, d->flags.data, &d->identity.id, d->flags.network_mtu);
     d->parts.network = &d->network.actor;
     if (f->addresses_n == 0)
         return 0;
@@ -289,16 +334,26 @@ static int open_http(struct daemon *d)
     return 0;
 }
 
+/* The requests that HTTP and DNS have served, for the recorder. */
+static uint64_t count_lookups(void *arg)
+{
+    const struct kithd_history *h = arg;
+    return (h->http != NULL ? http_answered(h->http) : 0) +
+           (h->dns != NULL ? dns_answered(h->dns) : 0);
+}
+
 static void open_history(struct daemon *d)
 {
-    if (!kithd_history_open(&d->history, d->flags.data, d->flags.history))
+    d->history.config.file = d->flags.history ? history_file_open(d->flags.data) : NULL;
+    if (d->history.config.file == NULL)
         return;
+    d->history.config.certificate_ends_s = tls_ends_s;
     d->history.http = d->http;
     d->history.dns = d->dns;
     d->history.config.data = d->flags.data;
     d->history.config.node = d->identity.id;
     d->history.config.name = d->flags.name;
-    d->history.config.lookups = kithd_history_lookups;
+    d->history.config.lookups = count_lookups;
     d->history.config.arg = &d->history;
     d->parts.recorder = recorder_new(&d->history.config);
 }
@@ -367,7 +422,7 @@ static void close_all(struct daemon *d)
     mail_stop(&d->parts.writer);   /* writes what it was given first */
     mail_stop(&d->told.actor);     /* it passes on to HTTP */
     mail_stop(&d->parts.recorder); /* it counts what HTTP and DNS answer */
-    kithd_history_close(&d->history);
+    history_file_close(d->history.config.file);
     http_stop(d->http); /* it shows DNS's metrics */
     dns_stop(d->dns);
     listener_watch_deinit(&d->listeners);

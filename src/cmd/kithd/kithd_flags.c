@@ -381,7 +381,7 @@ static bool is_loopback(const char *addr)
 }
 
 /* Every way's address, or none: without keys whoever reaches a port may do everything. */
-static bool all_loopback(const struct ways_list *list)
+static bool all_loopback(const struct listen_list *list)
 {
     for (size_t i = 0; i < list->n; i++) {
         char host[64];
@@ -396,15 +396,15 @@ static bool all_loopback(const struct ways_list *list)
 
 static int read_ways(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
 {
-    struct ways_told told = {.binds = c->binds,
-                             .binds_n = c->binds_n,
-                             .advertises = c->advertises,
-                             .advertises_n = c->advertises_n,
-                             .seeds = c->seeds,
-                             .seeds_n = c->seeds_n,
-                             .port_base = f->port_base};
-    struct ways_read ways;
-    if (ways_read(&ways, &told, mem, why) != 0)
+    struct listen_options told = {.binds = c->binds,
+                                  .binds_n = c->binds_n,
+                                  .advertises = c->advertises,
+                                  .advertises_n = c->advertises_n,
+                                  .seeds = c->seeds,
+                                  .seeds_n = c->seeds_n,
+                                  .port_base = f->port_base};
+    struct listen_addresses ways;
+    if (listen_addresses_read(&ways, &told, mem, why) != 0)
         return 1;
     f->bind = ways.bind;
     f->advertise = ways.advertise;
@@ -531,7 +531,7 @@ static int finish(struct flags *f, const struct config *c, struct arena *mem, st
     f->seeds = seeds;
     f->seeds_n = c->seeds_n;
     if (kithd_tags_read(f, c, mem, why) != 0 || read_ways(f, c, mem, why) != 0 ||
-        read_range(f, c->ports, mem, why) != 0 || kithd_shares_read(&f->shares, c, mem, why) != 0 ||
+        read_range(f, c->ports, mem, why) != 0 || host_shares_read(&f->shares, c, mem, why) != 0 ||
         read_network(f, c, why) != 0 || read_level(f, c->log_level, mem, why) != 0)
         return 1;
     if (f->http.entry_cert != NULL) /* HAProxy has another working directory */

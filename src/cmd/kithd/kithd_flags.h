@@ -8,9 +8,9 @@
 #include "base/buf.h"
 #include "cmd/kithd/kithd_dns.h"
 #include "cmd/kithd/kithd_http.h"
-#include "cmd/kithd/kithd_shares.h"
-#include "cmd/kithd/listen_addresses.h"
+#include "daemon/net/listen_addresses.h"
 #include "spec/config.h"
+#include "spec/host_shares.h"
 #include "wire/effect.h"
 
 #define FLAGS_DATA   "/var/lib/kith"
@@ -22,7 +22,7 @@ struct flags { /* texts live in the arena it was read with, or in argv */
         *twice; /* a flag that was given more than once, and the last one counts; NULL: none */
     const char *data, *name;
     const char *bind, *advertise; /* the first addresses of: */
-    struct ways_list binds, advertised;
+    struct listen_list binds, advertised;
     const char *socket;
     const char *lookups;      /* folder that applications read, see store/lookup_file.h */
     const char *lookup_group; /* who may; NULL: everybody on the host */
@@ -45,7 +45,7 @@ struct flags { /* texts live in the arena it was read with, or in argv */
     const char *hook;       /* NULL: none */
     uint64_t stream_rate;   /* bytes a second */
     uint64_t image_bytes;   /* of a container's image, at most */
-    struct shares shares;
+    struct host_shares shares;
     uint16_t port_base, port_low, port_high;
     struct network_range network_range; /* zero: the default, as for the next two */
     uint16_t network_port;

@@ -28,7 +28,7 @@ static void add_addresses(struct event_start *s, struct member_addr *list, enum 
 void kithd_start_fill(struct event_start *s, struct daemon *d)
 {
     const struct flags *f = &d->flags;
-    struct member_addr *addrs = arena_array(&d->mem, 3 * WAYS_MAX, sizeof *addrs);
+    struct member_addr *addrs = arena_array(&d->mem, 3 * LISTEN_ADDRESSES_MAX, sizeof *addrs);
     *s = (struct event_start){
         .node = d->identity.id,
         .boot = identity_fresh_id(clock_wall_us() / KITH_MS),
@@ -61,7 +61,7 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
     char *hostname = arena_alloc(&d->mem, HOST_NAME_MAX + 1);
     if (gethostname(hostname, HOST_NAME_MAX) == 0)
         s->hostname = bytes_str(hostname);
-    s->claims = kithd_shares_apply(&f->shares, &s->capacity, shell_host_disk(f->data));
+    s->claims = host_shares_apply(&f->shares, &s->capacity, shell_host_disk(f->data));
     s->interfaces_n = shell_host_addresses(&s->interfaces, &d->mem);
     identity_random(&s->seed, sizeof s->seed);
     memcpy(s->sign_secret, d->sign.secret, sizeof s->sign_secret);

@@ -4,10 +4,10 @@
  * state. */
 #include "api/dns/dns.h"
 #include "cmd/kithd/kithd_flags.h"
-#include "cmd/kithd/kithd_history.h"
-#include "cmd/kithd/kithd_network.h"
 #include "daemon/alerts/remediator.h"
 #include "daemon/loop.h"
+#include "daemon/metrics/recorder.h"
+#include "daemon/network/network_actor.h"
 #include "daemon/probe/checks.h"
 #include "daemon/shell_lookups.h"
 #include "daemon/supervise/procs.h"
@@ -16,6 +16,21 @@
 #include "store/identity.h"
 
 #include <sys/resource.h>
+
+struct kithd_history { /* a zeroed one is closed; stays where it is */
+    struct recorder_config config;
+    const struct http *http; /* NULL: none */
+    struct dns *dns;         /* NULL: none */
+};
+
+struct kithd_network {
+    struct network_actor_config actor;
+    struct dns_config dns_config;
+    const char *addresses[1];
+    char address[sizeof "255.255.255.255:65535"];
+    uint32_t block;  /* that `dns` listens in */
+    struct dns *dns; /* NULL: none */
+};
 
 struct daemon {
     struct flags flags;

@@ -53,7 +53,7 @@ static void services_may_have_a_share(void **state)
     struct line l;
     READ(&l, "--name", "a");
     assert_int_equal(l.rc, 0);
-    most = kithd_shares_apply(&l.flags.shares, &has, 1000);
+    most = host_shares_apply(&l.flags.shares, &has, 1000);
     assert_int_equal(has.cpu_millis, 4000);
     assert_int_equal(most.cpu_millis, 6000);
     assert_int_equal(most.memory_bytes, 8000000);
@@ -62,7 +62,7 @@ static void services_may_have_a_share(void **state)
     READ(&l, "--reserve", "memory=1MB,cpu=500m", "--overcommit=cpu=1,memory=1.2,disk=1.1",
          "--devices", "gpu=2");
     assert_int_equal(l.rc, 0);
-    most = kithd_shares_apply(&l.flags.shares, &has, 1000000);
+    most = host_shares_apply(&l.flags.shares, &has, 1000000);
     assert_int_equal(has.cpu_millis, 3500);
     assert_int_equal(has.memory_bytes, 7000000);
     assert_int_equal(has.devices, 2000);

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_KITHD_WAYS_H
-#define KITH_CMD_KITHD_WAYS_H
+#ifndef KITH_DAEMON_NET_LISTEN_ADDRESSES_H
+#define KITH_DAEMON_NET_LISTEN_ADDRESSES_H
 /*
  * The addresses of a daemon, from --bind and --advertise. Both may be repeated, the preferred address first.
  *
@@ -16,14 +16,14 @@
 #include "base/arena.h"
 #include "base/buf.h"
 
-#define WAYS_MAX 5 /* three addresses each in a member row, which holds 16 */
+#define LISTEN_ADDRESSES_MAX 5 /* three addresses each in a member row, which holds 16 */
 
-struct ways_list { /* bases, as server_sockets_endpoint() takes them */
-    const char *bases[WAYS_MAX];
+struct listen_list { /* bases, as server_sockets_endpoint() takes them */
+    const char *bases[LISTEN_ADDRESSES_MAX];
     size_t n;
 };
 
-struct ways_told { /* as given; n 0: not */
+struct listen_options { /* as given by the user; a count of 0 means absent */
     const struct bytes *binds, *advertises;
     uint32_t binds_n, advertises_n;
     const struct bytes *seeds; /* HOST[:PORT] */
@@ -31,8 +31,8 @@ struct ways_told { /* as given; n 0: not */
     uint16_t port_base;
 };
 
-struct ways_read {
-    struct ways_list binds, advertised;
+struct listen_addresses {
+    struct listen_list binds, advertised;
     const char *bind,
         *advertise; /* the address of the first of each that has one: services get it too */
     const char
@@ -40,8 +40,8 @@ struct ways_read {
         *dns;  /* the same for DNS */
 };
 
-/* 0, or 1 and *why: what to write instead. Texts live in `mem`. */
-int ways_read(struct ways_read *ret, const struct ways_told *told, struct arena *mem,
-              struct buf *why);
+/* Returns 0, or 1 with the error in *why. Strings are allocated in `mem`. */
+int listen_addresses_read(struct listen_addresses *ret, const struct listen_options *options,
+                          struct arena *mem, struct buf *why);
 
 #endif

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_SIM_SCENARIO_H
-#define KITH_CMD_SIM_SCENARIO_H
+#ifndef KITH_SIM_IO_SIM_SCENARIO_H
+#define KITH_SIM_IO_SIM_SCENARIO_H
 /*
  * kith-sim --scenario FILE: reads the file and the service files that it names.
  */

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_KITHD_SHARES_H
-#define KITH_CMD_KITHD_SHARES_H
+#ifndef KITH_SPEC_HOST_SHARES_H
+#define KITH_SPEC_HOST_SHARES_H
 /*
  * The resources of this host that services may use, as its flags specify:
  *
@@ -15,7 +15,7 @@
 #include "spec/config.h"
 #include "wire/gen/member.h"
 
-struct shares {
+struct host_shares {
     struct resources devices; /* what is said of them; else zeroed */
     struct resources reserve;
     uint64_t cpu, memory,
@@ -23,11 +23,11 @@ struct shares {
 };
 
 /* 0, or 1 and *why says what is wrong. */
-int kithd_shares_read(struct shares *ret, const struct config *c, struct arena *mem,
-                      struct buf *why);
+int host_shares_read(struct host_shares *ret, const struct config *c, struct arena *mem,
+                     struct buf *why);
 
 /* Takes what is reserved from a host's resources, in *capacity, and returns what may be claimed of the rest. */
-struct resources kithd_shares_apply(const struct shares *s, struct resources *capacity,
-                                    uint64_t disk_bytes);
+struct resources host_shares_apply(const struct host_shares *s, struct resources *capacity,
+                                   uint64_t disk_bytes);
 
 #endif

@@ -1,6 +1,6 @@
-#include "cmd/kith-init/kith_init_call.h"
+#include "runner/init/init_commands.h"
 
-#include "cmd/kith-init/sealed_words.h"
+#include "runner/init/sealed_words.h"
 #include "runtime/init_call.h"
 
 #include <dirent.h>

@@ -1,4 +1,4 @@
-#include "cmd/kithd/listen_addresses.h"
+#include "daemon/net/listen_addresses.h"
 #include "base/default_ports.h"
 #include "base/ipaddr.h"
 #include "daemon/net/server_sockets.h"
@@ -82,7 +82,7 @@ static int refuse(struct buf *why, const char *flag, struct bytes told)
 }
 
 /* In the place of "auto": containers get another address at each start. */
-static int find_own(struct bytes *ret, const char *flag, const struct ways_told *t,
+static int find_own(struct bytes *ret, const char *flag, const struct listen_options *t,
                     struct arena *mem, struct buf *why)
 {
     char *all;
@@ -102,11 +102,12 @@ static int find_own(struct bytes *ret, const char *flag, const struct ways_told 
     return 0;
 }
 
-static int read_all(struct way ways[WAYS_MAX], const char *flag, const struct bytes *told,
-                    uint32_t n, const struct ways_told *t, struct arena *mem, struct buf *why)
+static int read_all(struct way ways[LISTEN_ADDRESSES_MAX], const char *flag,
+                    const struct bytes *told, uint32_t n, const struct listen_options *t,
+                    struct arena *mem, struct buf *why)
 {
-    if (n > WAYS_MAX) {
-        buf_printf(why, "%s: at most %d addresses\n", flag, WAYS_MAX);
+    if (n > LISTEN_ADDRESSES_MAX) {
+        buf_printf(why, "%s: at most %d addresses\n", flag, LISTEN_ADDRESSES_MAX);
         return 1;
     }
     for (uint32_t i = 0; i < n; i++) {
@@ -148,7 +149,7 @@ static const char *address_beside(const struct way *ways, size_t n, unsigned abo
     return NULL;
 }
 
-static void add(struct ways_list *list, const struct way *w, struct arena *mem)
+static void add(struct listen_list *list, const struct way *w, struct arena *mem)
 {
     bool ipv6 = strchr(w->host, ':') != NULL;
     list->bases[list->n++] = !has_address(w) ? arena_printf(mem, "ipc://%s", w->host)
@@ -156,7 +157,7 @@ static void add(struct ways_list *list, const struct way *w, struct arena *mem)
                                     : arena_printf(mem, "%s://%s:%u", w->scheme, w->host, w->port);
 }
 
-static int check_wildcards(const struct ways_read *r, const struct way *advertised, size_t n,
+static int check_wildcards(const struct listen_addresses *r, const struct way *advertised, size_t n,
                            struct buf *why)
 {
     for (size_t i = 0; i < n; i++) {
@@ -171,17 +172,17 @@ static int check_wildcards(const struct ways_read *r, const struct way *advertis
     return 0;
 }
 
-int ways_read(struct ways_read *ret, const struct ways_told *told, struct arena *mem,
-              struct buf *why)
+int listen_addresses_read(struct listen_addresses *ret, const struct listen_options *options,
+                          struct arena *mem, struct buf *why)
 {
     static const struct bytes loopback = {(const uint8_t *)"127.0.0.1", 9};
-    const struct bytes *binds_told = told->binds_n > 0 ? told->binds : &loopback;
-    size_t binds_n = told->binds_n > 0 ? told->binds_n : 1, n = told->advertises_n;
-    struct way binds[WAYS_MAX], advertised[WAYS_MAX];
-    *ret = (struct ways_read){0};
-    if (read_all(binds, "--bind", binds_told, (uint32_t)binds_n, told, mem, why) != 0 ||
-        read_all(advertised, "--advertise", told->advertises, told->advertises_n, told, mem, why) !=
-            0)
+    const struct bytes *binds_told = options->binds_n > 0 ? options->binds : &loopback;
+    size_t binds_n = options->binds_n > 0 ? options->binds_n : 1, n = options->advertises_n;
+    struct way binds[LISTEN_ADDRESSES_MAX], advertised[LISTEN_ADDRESSES_MAX];
+    *ret = (struct listen_addresses){0};
+    if (read_all(binds, "--bind", binds_told, (uint32_t)binds_n, options, mem, why) != 0 ||
+        read_all(advertised, "--advertise", options->advertises, options->advertises_n, options,
+                 mem, why) != 0)
         return 1;
     ret->bind = first_address(binds, binds_n, "127.0.0.1");
     ret->http = address_beside(binds, binds_n, PORT_OFFSET(PORT_HTTP_API), mem);

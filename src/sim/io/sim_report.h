@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_SIM_REPORT_H
-#define KITH_CMD_SIM_REPORT_H
+#ifndef KITH_SIM_IO_SIM_REPORT_H
+#define KITH_SIM_IO_SIM_REPORT_H
 /*
  * What kith-sim prints about one run: a line of text, and on failure why, and the command to repeat it;
  * or one JSON object.

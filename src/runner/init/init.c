@@ -1,17 +1,7 @@
-/*
- * kith-init GRACE_MS|direct PROGRAM [ARGUMENT]...: the first process of a container.
- *
- * The kernel gives no signal to a first process that has not asked for it, and when it ends all others are killed. So
- * this one stands before the service's program: it hands signals on, waits for whatever is left behind, and ends as
- * src/runner/end.h says of processes outside of containers, with the last of them. It also runs what kith-run
- * wants to have run in the container (runtime/init_call.h).
- *
- * With `direct` the program becomes process 1, as with Docker: s6-overlay and other init systems insist on that.
- *
- * It is linked statically, since the image may have no libraries or others.
- */
-#include "cmd/kith-init/kith_init_call.h"
-#include "cmd/kith-init/sealed_words.h"
+#include "runner/init/init.h"
+
+#include "runner/init/init_commands.h"
+#include "runner/init/sealed_words.h"
 #include "runtime/init_call.h"
 
 #include <dirent.h>
@@ -304,20 +294,14 @@ static int become_program(struct init *n, char **argv)
     return 127;
 }
 
-int main(int argc, char **argv)
+int init_run(char **argv, bool direct, long grace_ms)
 {
     struct init n = {.listener = INIT_CALL_FD, .rest_ms = NO_TIME, .until_ms = NO_TIME};
     sigset_t all;
-    if (argc < 3) {
-        fputs("usage: kith-init GRACE_MS|direct PROGRAM [ARGUMENT]...\n"
-              "The first process of a container, for kith-run.\n",
-              stderr);
-        return 2;
-    }
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);
     n.signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
-    n.grace_ms = atol(argv[1]);
+    n.grace_ms = grace_ms;
     for (int i = 0; i < CALLS_MAX; i++)
         n.calls[i].fd = -1;
     fcntl(n.listener, F_SETFD, FD_CLOEXEC);
@@ -329,9 +313,9 @@ int main(int argc, char **argv)
     if (n.told != INIT_CALL_GO)
         return 1;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (strcmp(argv[1], INIT_CALL_DIRECT) == 0)
-        return become_program(&n, argv + 2);
-    n.first = start(argv + 2, n.owner);
+    if (direct)
+        return become_program(&n, argv);
+    n.first = start(argv, n.owner);
     if (n.first < 0)
         return 127;
     while (reap(&n) && now_ms() < n.until_ms)

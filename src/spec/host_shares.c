@@ -1,4 +1,4 @@
-#include "cmd/kithd/kithd_shares.h"
+#include "spec/host_shares.h"
 
 #include "spec/units.h"
 
@@ -79,12 +79,12 @@ static bool is_between(uint64_t factor, uint64_t most)
     return factor >= WHOLE && factor <= most;
 }
 
-int kithd_shares_read(struct shares *ret, const struct config *c, struct arena *mem,
-                      struct buf *why)
+int host_shares_read(struct host_shares *ret, const struct config *c, struct arena *mem,
+                     struct buf *why)
 {
     struct resources factors = {.cpu_millis = CPU_DEFAULT, .memory_bytes = WHOLE};
     struct bytes bad = {0};
-    *ret = (struct shares){0};
+    *ret = (struct host_shares){0};
     if (read_devices(&ret->devices, c->devices, mem, why) != 0)
         return 1;
     if (!read_amounts(c->reserve, &ret->reserve, /* factors= */ false, &bad)) {
@@ -118,8 +118,8 @@ static uint64_t without(uint64_t all, uint64_t reserved)
     return all == 0 ? 0 : reserved < all ? all - reserved : 1;
 }
 
-struct resources kithd_shares_apply(const struct shares *s, struct resources *capacity,
-                                    uint64_t disk_bytes)
+struct resources host_shares_apply(const struct host_shares *s, struct resources *capacity,
+                                   uint64_t disk_bytes)
 {
     capacity->cpu_millis = without(capacity->cpu_millis, s->reserve.cpu_millis);
     capacity->memory_bytes = without(capacity->memory_bytes, s->reserve.memory_bytes);

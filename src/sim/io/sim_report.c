@@ -1,4 +1,4 @@
-#include "cmd/kith-sim/sim_report.h"
+#include "sim/io/sim_report.h"
 
 #include "base/json_writer.h"
 #include "wire/text.h"

@@ -1,4 +1,4 @@
-#include "cmd/kith-sim/sim_latency.h"
+#include "sim/io/sim_latency.h"
 
 #include "base/buf.h"
 #include "base/mem.h"
@@ -49,12 +49,11 @@ static bool read_table(struct sim_latency *ret, const char *text)
     return true;
 }
 
-int sim_latency_load(struct sim_latency *ret)
+int sim_latency_load(struct sim_latency *ret, const char *data_directory)
 {
-    const char *folder = getenv("KITH_DATA");
     struct buf path = {0}, text = {0};
     *ret = (struct sim_latency){0};
-    buf_printf(&path, "%s/" FILE_NAME, folder ? folder : KITH_SOURCE_ROOT "/../shared/data");
+    buf_printf(&path, "%s/" FILE_NAME, data_directory);
     int rc = 1;
     if (access(buf_cstr(&path), R_OK) != 0)
         fprintf(stderr, "kith-sim: skipped: no %s (set KITH_DATA)\n", buf_cstr(&path));

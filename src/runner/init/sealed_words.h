@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_KITH_INIT_SEALED_WORDS_H
-#define KITH_CMD_KITH_INIT_SEALED_WORDS_H
+#ifndef KITH_RUNNER_INIT_SEALED_WORDS_H
+#define KITH_RUNNER_INIT_SEALED_WORDS_H
 /*
  * Arguments that may hold passwords. runc keeps its configuration in a file, so that has only placeholders, and the
  * words come over the connection (INIT_CALL_WORD).

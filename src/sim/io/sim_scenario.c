@@ -1,4 +1,4 @@
-#include "cmd/kith-sim/sim_scenario.h"
+#include "sim/io/sim_scenario.h"
 
 #include "spec/service_file.h"
 #include "spec/spec_load.h"

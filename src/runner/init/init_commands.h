@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_KITH_INIT_CALL_H
-#define KITH_CMD_KITH_INIT_CALL_H
+#ifndef KITH_RUNNER_INIT_INIT_COMMANDS_H
+#define KITH_RUNNER_INIT_INIT_COMMANDS_H
 /*
  * Commands that kith-run runs in a container next to its service: a health check, or a user's command.
  *

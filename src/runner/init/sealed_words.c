@@ -1,4 +1,4 @@
-#include "cmd/kith-init/sealed_words.h"
+#include "runner/init/sealed_words.h"
 
 #include <stdlib.h>
 #include <string.h>

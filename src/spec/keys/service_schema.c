@@ -1,4 +1,4 @@
-#include "cmd/kith/service_schema.h"
+#include "spec/keys/service_schema.h"
 
 #include "spec/keys/service_keys.h"
 

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_KITH_SERVICE_SCHEMA_H
-#define KITH_CMD_KITH_SERVICE_SCHEMA_H
+#ifndef KITH_SPEC_KEYS_SERVICE_SCHEMA_H
+#define KITH_SPEC_KEYS_SERVICE_SCHEMA_H
 /* The keys of a service file for editors and for the manual, from the tables that the reader uses (spec/schema.h). */
 #include "base/buf.h"
 

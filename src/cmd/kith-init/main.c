@@ -1,0 +1,18 @@
+/* kith-init: the first process of a container. See runner/init/init.h. */
+#include "runner/init/init.h"
+#include "runtime/init_call.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+int main(int argc, char **argv)
+{
+    if (argc < 3) {
+        fputs("usage: kith-init GRACE_MS|direct PROGRAM [ARGUMENT]...\n"
+              "The first process of a container, for kith-run.\n",
+              stderr);
+        return 2;
+    }
+    return init_run(argv + 2, strcmp(argv[1], INIT_CALL_DIRECT) == 0, atol(argv[1]));
+}

@@ -1,0 +1,38 @@
+# Layer 8: a host's image store, for kith-image, and local images, for kith.
+kith_image_deps = [kith_compose_dep, kith_control_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, curl_header, jansson, sodium, zstd]
+kith_image = static_library(
+    'kith_image',
+    files(
+        'image_accept.c',
+        'image_artifact.c',
+        'image_blobs.c',
+        'image_builder.c',
+        'image_catalog_file.c',
+        'image_cdi.c',
+        'image_compression.c',
+        'image_description.c',
+        'image_docker_store.c',
+        'image_fetch.c',
+        'image_files.c',
+        'image_inspect.c',
+        'image_json.c',
+        'image_layers.c',
+        'image_link.c',
+        'image_local.c',
+        'image_login.c',
+        'image_pack.c',
+        'image_peers.c',
+        'image_resolve.c',
+        'image_source.c',
+        'image_store.c',
+        'image_sweep.c',
+        'image_tool.c',
+        'image_work.c',
+        'image_zstd.c',
+    ),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    dependencies: kith_image_deps,
+)
+kith_image_dep = declare_dependency(link_with: kith_image, include_directories: kith_inc, dependencies: kith_image_deps)

@@ -1,0 +1,56 @@
+# Layer 8: kith-run. It is linked statically, so none of these may need a shared library.
+kith_runner_deps = [kith_runtime_dep]
+kith_runner = static_library(
+    'kith_runner',
+    files(
+        'arp.c',
+        'attach.c',
+        'call.c',
+        'cdi.c',
+        'check.c',
+        'child.c',
+        'clean.c',
+        'connect.c',
+        'container.c',
+        'devices.c',
+        'end.c',
+        'fetch.c',
+        'files.c',
+        'floating.c',
+        'guard.c',
+        'handover.c',
+        'hook.c',
+        'isolation.c',
+        'lease.c',
+        'measure.c',
+        'mounts.c',
+        'network.c',
+        'output.c',
+        'probe.c',
+        'reload.c',
+        'rsh.c',
+        'secrets.c',
+        'supervisor.c',
+        'tool.c',
+        'user.c',
+        'volume.c',
+        'volume_sync.c',
+    ),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    dependencies: kith_runner_deps,
+)
+kith_runner_dep = declare_dependency(link_with: kith_runner, include_directories: kith_inc, dependencies: kith_runner_deps)
+
+# kith-init runs inside containers, where the libraries of the sanitizers are missing.
+kith_init_options = ['b_sanitize=none', 'b_coverage=false']
+kith_init = static_library(
+    'kith_init',
+    files('init/init.c', 'init/init_commands.c', 'init/sealed_words.c'),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    override_options: kith_init_options,
+)
+kith_init_dep = declare_dependency(link_with: kith_init, include_directories: kith_inc)
