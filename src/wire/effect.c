@@ -1,7 +1,6 @@
 #include "wire/effect.h"
 
 #include "base/mem.h"
-#include "wire/effect_table.h"
 #include "wire/frame.h"
 #include "wire/print.h"
 
@@ -72,6 +71,22 @@ struct effect *effects_add(struct effects *e, const struct effect *effect)
     struct effect *copy = &e->items[e->count++];
     *copy = *effect;
     copy_body(&e->mem, copy);
+    return copy;
+}
+
+struct lookup_service lookup_service_copy(struct arena *mem, const struct lookup_service *s)
+{
+    struct lookup_service copy;
+
+    wire_copy(mem, &lookup_service_struct, &copy, s);
+    return copy;
+}
+
+struct lookup_member lookup_member_copy(struct arena *mem, const struct lookup_member *m)
+{
+    struct lookup_member copy;
+
+    wire_copy(mem, &lookup_member_struct, &copy, m);
     return copy;
 }
 

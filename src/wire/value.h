@@ -2,7 +2,7 @@
 #define KITH_WIRE_VALUE_H
 /*
  * Structs described by tables, so that one piece of code writes, reads, checks, copies and prints
- * all of them. scripts/wiregen.py makes the tables of proto/; effect.c and event.c have their own.
+ * all of them. scripts/wiregen.py makes the tables of proto/; scripts/machinegen.py those of effects.
  */
 #include "base/arena.h"
 #include "base/ulid.h"

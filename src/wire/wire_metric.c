@@ -1,23 +1,6 @@
 #include "wire/wire_metric.h"
 
-#include "wire/wire_table.h"
-
 #include <string.h>
-
-static const struct wire_field metric_value_fields[] = {
-    TABLE_FIELD(metric_value, 1, series, STR),
-    TABLE_FIELD(metric_value, 2, value, U64),
-    TABLE_FIELD(metric_value, 3, unit, ENUM, .names = &figure_unit_enum),
-    TABLE_FIELD(metric_value, 4, adds_up, BOOL),
-    TABLE_FIELD(metric_value, 5, why, STR),
-    TABLE_FIELD(metric_value, 6, starting, BOOL),
-};
-const struct wire_struct metric_value_table = {
-    .name = "metric_value",
-    .size = sizeof(struct metric_value),
-    .fields = metric_value_fields,
-    .fields_n = sizeof(metric_value_fields) / sizeof(metric_value_fields[0]),
-};
 
 /* The part in front of the next slash; *rest is what follows it, with data NULL when there was none. */
 static struct bytes next_part(struct bytes *rest)

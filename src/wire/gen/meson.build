@@ -22,8 +22,28 @@ wire_generated = custom_target(
     ],
     depend_files: files(wire_inputs),
 )
+
+# The events and effects of the state machine.
+machine_outputs = []
+machine_inputs = []
+foreach schema : ['effects', 'events', 'shared']
+    machine_outputs += ['machine_' + schema + '.h', 'machine_' + schema + '.c']
+    machine_inputs += meson.project_source_root() / 'proto' / 'machine' / schema + '.toml'
+endforeach
+machine_generated = custom_target(
+    'machine-generated',
+    output: machine_outputs,
+    command: [
+        find_program('/usr/bin/python3'),
+        files('../../../scripts/machinegen.py'),
+        '--out', '@OUTDIR@',
+        meson.project_source_root() / 'proto',
+    ],
+    depend_files: files(wire_inputs, machine_inputs),
+)
+
 wire_headers = []
-foreach output : wire_generated.to_list()
+foreach output : wire_generated.to_list() + machine_generated.to_list()
     if output.full_path().endswith('.h')
         wire_headers += output
     endif

@@ -14,6 +14,12 @@ test(
     suite: ['unit', 'wire'],
 )
 test(
+    'wire-machinegen',
+    find_program('/usr/bin/python3'),
+    args: files('test_machinegen.py'),
+    suite: ['unit', 'wire'],
+)
+test(
     'wire-requestgen',
     find_program('/usr/bin/python3'),
     args: files('test_requestgen.py'),
