@@ -1,6 +1,8 @@
 #include "view/access_fields.h"
 
 #include "auth/access_text.h"
+#include "wire/gen/rotation.h"
+#include "wire/gen/secret.h"
 #include "wire/text.h"
 
 /* Takes the buffer over. The name of a key may be no text. */
@@ -105,3 +107,20 @@ static const struct column issuer_items[] = {
     {.name = "claims", .field = "claims", .as = COLUMN_ROWS, .rows = &claim_columns},
 };
 COLUMNS(issuer, login_row);
+
+static const struct column secret_items[] = {
+    {.name = "name", .title = "NAME", .field = "name"},
+    {.name = "set", .title = "SET", .field = "set_ms", .as = COLUMN_TIME},
+    {.name = "by", .title = "BY", .field = "set_by"},
+    {.name = "hosts", .title = "HOSTS", .field = "hosts"},
+    {.name = "services", .title = "USED BY", .field = "services"},
+};
+COLUMNS(secret, secret_info);
+
+static const struct column rotation_items[] = {
+    {.name = "rotations", .title = "ROTATIONS", .field = "number"},
+    {.name = "latest", .title = "LATEST", .field = "made_ms", .as = COLUMN_TIME},
+    {.name = "hosts", .title = "HOSTS WITH THESE KEYS", .field = "hosts"},
+    {.name = "behind", .title = "BEHIND", .field = "behind"},
+};
+COLUMNS(rotation, rotation_info);

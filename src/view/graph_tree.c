@@ -1,7 +1,7 @@
 #include "view/graph_tree.h"
 
 #include "view/safe.h"
-#include "view/tone.h"
+#include "view/view_table.h"
 
 #include <stdlib.h>
 
@@ -130,10 +130,12 @@ struct drawing {
 static void print_service(const struct drawing *d, const struct node_info *n)
 {
     const char *word = n->healthy >= n->count ? "healthy" : n->healthy ? "warning" : "unhealthy";
-    const char *tone = d->style.colours && n->count ? tone_of("STATE", bytes_str(word)) : NULL;
+    const char *colour =
+        d->style.colours && n->count ? view_table_colour("STATE", bytes_str(word)) : NULL;
 
     safe_line(d->out, n->name);
-    buf_printf(d->out, "  %s%u/%u%s", tone ? tone : "", n->healthy, n->count, tone ? TONE_END : "");
+    buf_printf(d->out, "  %s%u/%u%s", colour ? colour : "", n->healthy, n->count,
+               colour ? VIEW_COLOUR_END : "");
 }
 
 static void print_branch(const struct drawing *d, unsigned depth)

@@ -10,19 +10,13 @@
 #include "view/bridge_fields.h"
 #include "view/flag_fields.h"
 #include "view/graph_fields.h"
-#include "view/heal_fields.h"
-#include "view/image_fields.h"
-#include "view/ingress_fields.h"
 #include "view/job_fields.h"
-#include "view/port_fields.h"
+#include "view/network_fields.h"
 #include "view/safe.h"
-#include "view/secret_fields.h"
 #include "view/service_fields.h"
-#include "view/session_fields.h"
-#include "view/snapshot_fields.h"
 #include "view/stack_fields.h"
+#include "view/storage_fields.h"
 #include "view/telemetry_fields.h"
-#include "view/volume_fields.h"
 #include "wire/gen/alert.h"
 #include "wire/gen/client.h"
 #include "wire/gen/key.h"
@@ -335,6 +329,29 @@ static const struct column changed_items[] = {
     {.name = "text", .field = "text"},
 };
 static COLUMNS(changed, changed);
+
+static json_t *session_node(const void *item)
+{
+    const struct session_info *s = item;
+
+    return column_text_or_id(s->node_name, &s->node);
+}
+
+static const struct column session_items[] = {
+    {.name = "id", .title = "ID", .field = "id"},
+    {.name = "name", .title = "NAME", .field = "name"},
+    {.name = "node", .field = "node"},
+    {.name = "node_name", .field = "node_name"},
+    {.title = "NODE", .as = COLUMN_MADE, .make = session_node},
+    {.name = "ttl_ms", .title = "TTL_MS", .field = "ttl_ms"},
+    {.name = "delay_ms", .title = "DELAY_MS", .wide = true, .field = "delay_ms"},
+    {.name = "deletes", .title = "DELETES", .wide = true, .field = "deletes"},
+    {.name = "unwatched", .title = "UNWATCHED", .wide = true, .field = "unwatched"},
+    {.name = "opened", .title = "OPENED", .field = "opened_ms", .as = COLUMN_TIME},
+    {.name = "locks", .title = "LOCKS", .field = "locks"},
+    {.name = "keys", .title = "KEYS", .field = "keys"},
+};
+static COLUMNS(session, session_info);
 
 static const struct column session_told_items[] = {
     {.name = "id", .title = "ID", .field = "id"},

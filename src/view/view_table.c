@@ -2,9 +2,34 @@
 
 #include "base/mem.h"
 #include "view/safe.h"
-#include "view/tone.h"
 
 #include <string.h>
+
+#define GREEN  "\033[32m"
+#define YELLOW "\033[33m"
+#define RED    "\033[31m"
+
+static const struct {
+    const char *word, *colour;
+} state_colours[] = {
+    {"alive", GREEN},       {"running", GREEN},   {"healthy", GREEN},   {"passing", GREEN},
+    {"good", GREEN},        {"suspect", YELLOW},  {"leaving", YELLOW},  {"pending", YELLOW},
+    {"restarting", YELLOW}, {"starting", YELLOW}, {"stopping", YELLOW}, {"warning", YELLOW},
+    {"waits", YELLOW},      {"dead", RED},        {"failed", RED},      {"unhealthy", RED},
+    {"refused", RED},       {"bad", RED},         {"critical", RED},    {"firing", RED},
+    {"degraded", YELLOW},   {"down", RED},
+};
+
+const char *view_table_colour(const char *title, struct bytes cell)
+{
+    if (strcmp(title, "STATE") != 0 && strcmp(title, "HEALTH") != 0)
+        return NULL;
+    for (size_t i = 0; i < sizeof(state_colours) / sizeof(state_colours[0]); i++) {
+        if (bytes_equal_str(cell, state_colours[i].word))
+            return state_colours[i].colour;
+    }
+    return NULL;
+}
 
 struct table {
     const struct column **columns; /* those that are shown */
@@ -63,13 +88,13 @@ static void fill_cell(struct table *t, const struct columns *c, const void *item
 static void print_cell(struct buf *out, const struct table *t, size_t column, struct bytes text)
 {
     size_t width = safe_width(text);
-    const char *tone = t->colours ? tone_of(t->columns[column]->title, text) : NULL;
+    const char *colour = t->colours ? view_table_colour(t->columns[column]->title, text) : NULL;
 
-    if (tone != NULL)
-        buf_str(out, tone);
+    if (colour != NULL)
+        buf_str(out, colour);
     buf_append(out, text.data, text.len);
-    if (tone != NULL)
-        buf_str(out, TONE_END);
+    if (colour != NULL)
+        buf_str(out, VIEW_COLOUR_END);
     if (column + 1 == t->columns_n) {
         buf_byte(out, '\n');
         return;

@@ -1,6 +1,8 @@
-#include "view/volume_fields.h"
+#include "view/storage_fields.h"
 
 #include "base/duration.h"
+#include "wire/gen/image.h"
+#include "wire/gen/snapshot.h"
 #include "wire/gen/volume.h"
 
 static json_t *size(const void *item)
@@ -75,3 +77,39 @@ static const struct column volume_items[] = {
     {.name = "note", .title = "NOTE", .field = "note"},
 };
 COLUMNS(volume, volume_info);
+
+static const struct column volume_snapshot_items[] = {
+    {.name = "id", .title = "SNAPSHOT", .field = "id"},
+    {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
+    {.name = "reason", .title = "REASON", .field = "reason"},
+    {.name = "service", .title = "SERVICE", .field = "service"},
+    {.name = "version", .title = "VERSION", .field = "version", .wide = true},
+    {.name = "state", .title = "STATE", .field = "state"},
+    {.name = "host", .title = "HOST", .field = "host"},
+    {.name = "volumes", .title = "VOLUMES", .field = "volumes", .wide = true},
+    {.name = "note", .title = "NOTE", .field = "note"},
+};
+COLUMNS(volume_snapshot, volume_snapshot_info);
+
+static json_t *image_digest(const void *item)
+{
+    return column_short_digest(((const struct image_info *)item)->digest);
+}
+
+static json_t *image_size(const void *item)
+{
+    return column_size(((const struct image_info *)item)->bytes);
+}
+
+static const struct column image_items[] = {
+    {.name = "image", .title = "IMAGE", .field = "image"},
+    {.name = "digest", .field = "digest"},
+    {.title = "DIGEST", .as = COLUMN_MADE, .make = image_digest},
+    {.name = "bytes", .field = "bytes"},
+    {.title = "SIZE", .as = COLUMN_MADE, .make = image_size},
+    {.name = "kept", .title = "KEPT", .field = "kept"},
+    {.name = "services", .title = "SERVICES", .field = "services"},
+    {.name = "copies", .title = "COPIES", .wide = true, .field = "copies"},
+    {.name = "hosts", .title = "HOSTS", .field = "hosts"},
+};
+COLUMNS(image, image_info);
