@@ -109,10 +109,10 @@ folders = [
     'pki', 'auth', 'audit', 'state', 'metrics/forecast', 'bus/rules', 'flags', 'jsonschema', 'network', # layer 3
     'gossip', 'control', 'mesh', 'bus/rpc', 'earn',                           # layer 4
     'os', 'store', 'spec', 'view', 'query', 'bus/replicator',                 # layer 5
-    'peer', 'runtime', 'compose', 'bus/rule_file', 'oidc',                    # layer 6
+    'peer', 'runtime', 'compose', 'bus/rule_file', 'oidc', 'metrics/analysis', # layer 6
     'daemon', 'sim', 'client', 'profiler', 'remote',                          # layer 7
-    'http', 'api/dns', 'connection', 'runner', 'image', 'backup',             # layer 8
-    'api/consul', 'api/v1', 'api/ui',                                         # layer 9
+    'http', 'api/dns', 'connection', 'runner', 'image', 'backup', 'diagnose', # layer 8
+    'api/consul', 'api/v1', 'api/ui', 'admin',                                # layer 9
 ]
 foreach folder : folders
     if fs.exists('src' / folder / 'meson.build')

@@ -14,10 +14,10 @@ LAYERS = {
     "network": 3,
     "gossip": 4, "control": 4, "mesh": 4, "bus/rpc": 4, "earn": 4,
     "os": 5, "store": 5, "spec": 5, "view": 5, "query": 5, "bus/replicator": 5,
-    "peer": 6, "runtime": 6, "compose": 6, "bus/rule_file": 6, "oidc": 6,
+    "peer": 6, "runtime": 6, "compose": 6, "bus/rule_file": 6, "oidc": 6, "metrics/analysis": 6,
     "daemon": 7, "sim": 7, "client": 7, "profiler": 7, "remote": 7,
-    "http": 8, "api/dns": 8, "runner": 8, "image": 8, "backup": 8, "connection": 8,
-    "api/consul": 9, "api/v1": 9, "api/ui": 9,
+    "http": 8, "api/dns": 8, "runner": 8, "image": 8, "backup": 8, "connection": 8, "diagnose": 8,
+    "api/consul": 9, "api/v1": 9, "api/ui": 9, "admin": 9,
     "bus": 10, "earn/daemon": 10,
     "cmd": 11,
 }

@@ -87,7 +87,6 @@ kith_files = files(
     'kith/hand_over.c',
     'kith/help.c',
     'kith/hosts/bridges.c',
-    'kith/hosts/halt.c',
     'kith/hosts/member.c',
     'kith/hosts/realms.c',
     'kith/hosts/residency.c',
@@ -103,24 +102,17 @@ kith_files = files(
     'kith/observe/advise.c',
     'kith/observe/alerts.c',
     'kith/observe/backtest.c',
-    'kith/observe/check.c',
-    'kith/observe/doctor.c',
-    'kith/observe/findings.c',
     'kith/observe/follow.c',
     'kith/observe/graph.c',
     'kith/observe/heal.c',
     'kith/observe/log_feed.c',
     'kith/observe/log_sources.c',
     'kith/observe/logs.c',
-    'kith/observe/plot.c',
+    'kith/observe/metrics.c',
     'kith/observe/probe.c',
-    'kith/observe/probe_compare.c',
-    'kith/observe/probe_show.c',
     'kith/observe/profile.c',
-    'kith/observe/reach.c',
     'kith/observe/report.c',
     'kith/observe/status.c',
-    'kith/observe/top.c',
     'kith/one_off.c',
     'kith/pages.c',
     'kith/ports.c',
@@ -144,7 +136,7 @@ kith_files = files(
     'kith/verbs_trust.c',
     'kith/verbs_volume.c',
 )
-kith_deps = [kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_image_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
+kith_deps = [kith_admin_dep, kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_image_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
 programs += {'kith': {

@@ -2,6 +2,7 @@
 
 #include "jsonschema/json_exact.h"
 #include "view/safe.h"
+#include "wire/text.h"
 
 #include <string.h>
 
@@ -99,4 +100,14 @@ void view_yaml_write(struct buf *out, const json_t *value, size_t indent)
     } else {
         write_array(out, value, indent);
     }
+}
+
+json_t *view_json_text(struct bytes text)
+{
+    struct arena mem = {0};
+    struct bytes valid = wire_text_make(&mem, text, 3 * text.len); /* U+FFFD has three bytes */
+    json_t *value = valid.len ? json_stringn((const char *)valid.data, valid.len) : json_string("");
+
+    arena_deinit(&mem);
+    return value;
 }

@@ -15,4 +15,7 @@ void view_yaml_write(struct buf *out, const json_t *value, size_t indent);
  * value with jsonschema/json_exact.h. */
 void view_json_write(struct buf *out, const json_t *value, size_t flags);
 
+/* A new JSON string. Bytes that are not UTF-8, as in a file's name, become U+FFFD. */
+json_t *view_json_text(struct bytes text);
+
 #endif

@@ -1,4 +1,4 @@
-/* The verbs about how services depend on each other, and how well they are. */
+/* The commands about the dependencies of services, and about their health. */
 #include "wire/gen/graph.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/suggest.h"
@@ -6,6 +6,8 @@
 #include "view/graph_tree.h"
 #include "wire/gen/health.h"
 
+#define CHECK_TIMEOUT_MS                                                                           \
+    (2 * 60 * 1000)       /* the daemon gives up earlier, after the timeout of the check */
 #define RESULTS_SHOWN 10u /* in a table, unless -n says otherwise */
 
 static struct bytes word_or_none(const struct kith *k, int i)
@@ -100,5 +102,31 @@ int kith_health(struct kith *k)
     else if (report.kind == HEALTH_SUBJECT_SERVICE && report.items_n)
         kith_tell("for the uptime and recent checks of an instance, run: kith health %s",
                   arena_str(&k->mem, report.items[0].name));
+    return status;
+}
+
+static uint32_t count_passed(const struct check_results *answer)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < answer->results_n; i++)
+        count += answer->results[i].ok && !answer->results[i].problem.len;
+    return count;
+}
+
+int kith_check(struct kith *k)
+{
+    struct check_now request = {.what = bytes_str(kith_word(k, 0))};
+    int status;
+    const struct check_results *answer =
+        ask_long(k, WIRE_CHECK_NOW, &request, WIRE_CHECK_RESULTS, CHECK_TIMEOUT_MS, &status);
+
+    if (!answer)
+        return status;
+    view_answer(&k->out, WIRE_CHECK_RESULTS, answer, kith_style(k, VIEW_LIST));
+    status = kith_print(k);
+    if (status == KITH_DONE && count_passed(answer) < answer->results_n)
+        return kith_failed("%u of %u checks did not pass", answer->results_n - count_passed(answer),
+                           answer->results_n);
     return status;
 }

@@ -1,258 +1,123 @@
-/* `kith status`: one look at everything that can be wrong in a cluster, with the next step for each problem. */
+/* `kith status`, which checks the cluster, and `kith doctor`, which checks the host that it runs on. */
 #include "cmd/kith/ask.h"
-#include "cmd/kith/observe/findings.h"
-#include "wire/gen/alert.h"
-#include "wire/gen/backup.h"
-#include "wire/gen/https.h"
-#include "wire/gen/telemetry.h"
-#include "wire/gen/volume.h"
+#include "cmd/kith/deploy/files.h"
+#include "cmd/kith/object.h"
+#include "cmd/kith/program.h"
+#include "diagnose/cluster_checks.h"
+#include "diagnose/host_checks.h"
 
-#define EXPORT_GRACE_MS 60000 /* a receiver that restarts is away for less */
+#include <stdlib.h>
+#include <unistd.h>
 
-#define ADVICE(f, ...) arena_printf(&(f)->k->mem, __VA_ARGS__)
+#define CONFIG_FILE       "/etc/kith/kithd.yaml"
+#define DOCTOR_TIMEOUT_MS 2000
 
-/* NULL: there is no answer, and a finding says so. */
-static const void *fetch(struct findings *f, const char *check, enum wire_kind kind,
-                         const void *request, enum wire_kind expected)
+/* Also frees them. */
+static int print_findings(struct kith *k, struct findings *f)
 {
-    struct ask a = ask_once(f->k, kind, request, ask_timeout_ms(f->k, ASK_TIMEOUT_MS));
-    const struct failed *refusal = !a.result && a.kind == WIRE_FAILED ? a.answer : NULL;
-
-    if (!a.result && a.kind == expected)
-        return a.answer;
-    if (refusal && refusal->code == FAIL_CODE_NOT_ALLOWED)
-        findings_add(f, FINDING_SKIPPED, check, NULL, "you lack the permission to check this");
+    if (object_wanted(k))
+        object_show(k, findings_json(f));
     else
-        findings_add(f, FINDING_FAILED, check,
-                     "Try another host with -a. A host with an older version may need an upgrade.",
-                     "could not be checked: " BYTES_FMT,
-                     BYTES_ARG(refusal ? refusal->text : bytes_str("the host has not responded")));
-    return NULL;
+        findings_print(&k->out, f);
+    int status = kith_print(k);
+
+    status = status == KITH_DONE && f->failures ? KITH_FAILED : status;
+    findings_deinit(f);
+    return status;
 }
 
-static void check_host(struct findings *f, const struct member_info *m)
-{
-    if (m->state == MEMBER_STATE_DEAD && m->back_ms)
-        findings_add(f, FINDING_WARNING, "hosts",
-                     "Its daemon is expected back. Its instances keep running.",
-                     BYTES_FMT " is restarting", BYTES_ARG(m->name));
-    else if (m->state != MEMBER_STATE_ALIVE)
-        findings_add(f, m->state == MEMBER_STATE_DEAD ? FINDING_FAILED : FINDING_WARNING, "hosts",
-                     ADVICE(f,
-                            "Check it with `kith probe " BYTES_FMT
-                            "`. If it is permanently lost, run `kith forget " BYTES_FMT "`.",
-                            BYTES_ARG(m->addr), BYTES_ARG(m->name)),
-                     BYTES_FMT " is %s", BYTES_ARG(m->name), member_state_name(m->state));
-    else if (m->clock_off_ms)
-        findings_add(f, FINDING_FAILED, "hosts", "Run `kith doctor` there, and turn NTP on.",
-                     "the clock of " BYTES_FMT " differs by %lld s", BYTES_ARG(m->name),
-                     (long long)(m->clock_off_ms / 1000));
-    else if (m->drained)
-        findings_add(f, FINDING_WARNING, "hosts",
-                     ADVICE(f, "`kith undrain " BYTES_FMT "` uses it again.", BYTES_ARG(m->name)),
-                     BYTES_FMT " is drained", BYTES_ARG(m->name));
-}
+/* ---- status ---- */
 
-static void check_hosts(struct findings *f, const struct member_list *all)
+static void run_check(struct kith *k, struct findings *f, const struct cluster_check *check)
 {
-    uint32_t alive = 0, known = 0, voters = 0, live_voters = 0;
+    struct ask a =
+        ask_once(k, check->request_kind, check->request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
 
-    for (const struct member_info *m = all->members; m < all->members + all->members_n; m++) {
-        voters += m->votes;
-        live_voters += m->votes && m->state == MEMBER_STATE_ALIVE;
-        if (m->state == MEMBER_STATE_LEFT)
-            continue;
-        known++;
-        alive += m->state == MEMBER_STATE_ALIVE;
-        check_host(f, m);
-    }
-    if (alive == known)
-        findings_add(f, FINDING_OK, "hosts", NULL, "%u of %u alive", alive, known);
-    if (2 * live_voters > voters)
-        findings_add(f, FINDING_OK, "quorum", NULL, "%u of %u voters alive", live_voters, voters);
-    else if (voters)
-        findings_add(
-            f, FINDING_FAILED, "quorum",
-            "Bring the missing hosts back. If they are permanently lost, see `kith voters reset`.",
-            "only %u of %u voters are alive, so locks, jobs and failovers are blocked", live_voters,
-            voters);
+    if (!a.result && a.kind == check->response_kind)
+        check->evaluate(f, a.answer, ask_wall_ms());
     else
-        findings_add(f, FINDING_WARNING, "quorum", "Try again in a few seconds.",
-                     "no voters are known yet");
-}
-
-static void check_services(struct findings *f)
-{
-    const struct services *all =
-        fetch(f, "services", WIRE_GET_SERVICES, &(struct get_services){0}, WIRE_SERVICES);
-    uint32_t before = f->failures, stopped = 0;
-
-    for (uint32_t i = 0; all && i < all->services_n; i++) {
-        const struct service_info *s = &all->services[i];
-
-        stopped += s->desired == DESIRED_STOPPED;
-        if (s->problem.len && s->desired != DESIRED_STOPPED && !s->runs_in.len)
-            findings_add(f, FINDING_FAILED, "services",
-                         ADVICE(f, "See `kith why " BYTES_FMT "` and `kith logs " BYTES_FMT "`.",
-                                BYTES_ARG(s->name), BYTES_ARG(s->name)),
-                         BYTES_FMT " has %u of %u healthy: " BYTES_FMT, BYTES_ARG(s->name),
-                         s->healthy, s->count, BYTES_ARG(s->problem));
-    }
-    if (all && f->failures == before)
-        findings_add(f, FINDING_OK, "services", NULL, "%u without problems, %u stopped",
-                     all->services_n - stopped, stopped);
-}
-
-static void check_volumes(struct findings *f)
-{
-    const struct volume_list *all =
-        fetch(f, "volumes", WIRE_GET_VOLUMES, &(struct get_volumes){0}, WIRE_VOLUME_LIST);
-    uint32_t before = f->failures, unprotected = 0;
-
-    for (uint32_t i = 0; all && i < all->volumes_n; i++) {
-        const struct volume_info *v = &all->volumes[i];
-
-        if (!v->services_n)
-            continue;
-        unprotected += !v->copies_wanted && !v->backup_ms;
-        if (v->problem.len)
-            findings_add(f, FINDING_FAILED, "volumes", "See `kith volumes`.",
-                         BYTES_FMT ": " BYTES_FMT, BYTES_ARG(v->name), BYTES_ARG(v->problem));
-        else if (v->host_state != MEMBER_STATE_ALIVE)
-            findings_add(f, FINDING_FAILED, "volumes",
-                         "Bring the host back, or see `kith volume move --help`.",
-                         BYTES_FMT " is on " BYTES_FMT ", which is %s", BYTES_ARG(v->name),
-                         BYTES_ARG(v->host), member_state_name(v->host_state));
-    }
-    if (unprotected)
-        findings_add(
-            f, FINDING_WARNING, "volumes",
-            "`kith exposure` lists them. Add `backup` or `data: {copies: 1}` to their services.",
-            "%u without a backup or a standby copy", unprotected);
-    else if (all && all->volumes_n && f->failures == before)
-        findings_add(f, FINDING_OK, "volumes", NULL, "%u without problems", all->volumes_n);
-}
-
-static void check_backups(struct findings *f)
-{
-    const struct backup_list *all =
-        fetch(f, "backups", WIRE_GET_BACKUPS, &(struct get_backups){0}, WIRE_BACKUP_LIST);
-    uint32_t current = 0;
-
-    for (uint32_t i = 0; all && i < all->backups_n; i++) {
-        const struct backup_info *b = &all->backups[i];
-        bool failed = b->state == BACKUP_STATE_FAILED || b->state == BACKUP_STATE_OVERDUE ||
-                      b->state == BACKUP_STATE_UNAVAILABLE;
-
-        current += !failed && b->saved_ms;
-        if (failed || !b->saved_ms)
-            findings_add(
-                f, failed ? FINDING_FAILED : FINDING_WARNING, "backups",
-                ADVICE(f, "See `kith backups " BYTES_FMT " -o wide`.", BYTES_ARG(b->service)),
-                BYTES_FMT "/" BYTES_FMT ": %s%s" BYTES_FMT, BYTES_ARG(b->service),
-                BYTES_ARG(b->slot), failed ? backup_state_name(b->state) : "no backup yet",
-                b->message.len ? ": " : "", BYTES_ARG(b->message));
-    }
-    if (current && current == all->backups_n)
-        findings_add(f, FINDING_OK, "backups", NULL, "%u up to date", current);
-}
-
-static void check_certificates(struct findings *f)
-{
-    const struct certificate_list *all =
-        fetch(f, "certificates", WIRE_GET_CERTIFICATES, &(struct get_certificates){0},
-              WIRE_CERTIFICATE_LIST);
-    uint32_t valid = 0;
-
-    for (uint32_t i = 0; all && i < all->certificates_n; i++) {
-        const struct certificate_info *c = &all->certificates[i];
-        bool failed = bytes_equal_str(c->state, "failing") || bytes_equal_str(c->state, "expired");
-
-        if (bytes_equal_str(c->state, "valid"))
-            valid++;
-        else
-            findings_add(f, failed ? FINDING_FAILED : FINDING_WARNING, "certificates",
-                         "See `kith certs`.", BYTES_FMT ": " BYTES_FMT "%s" BYTES_FMT,
-                         BYTES_ARG(c->name), BYTES_ARG(c->state), c->message.len ? ": " : "",
-                         BYTES_ARG(c->message));
-    }
-    if (valid && valid == all->certificates_n)
-        findings_add(f, FINDING_OK, "certificates", NULL, "%u valid", valid);
-}
-
-static bool has_counter(const struct info *info, const char *name)
-{
-    for (uint32_t i = 0; i < info->counters_n; i++) {
-        if (bytes_equal_str(info->counters[i].name, name))
-            return true;
-    }
-    return false;
-}
-
-static void check_telemetry(struct findings *f)
-{
-    const struct telemetry_info *all =
-        fetch(f, "telemetry", WIRE_GET_TELEMETRY, &(struct get_telemetry){0}, WIRE_TELEMETRY_INFO);
-    uint32_t before = f->failures + f->warnings;
-
-    for (uint32_t i = 0; all && i < all->exports_n; i++) {
-        const struct export_info *e = &all->exports[i];
-
-        if (e->failing_ms)
-            findings_add(f,
-                         ask_wall_ms() - e->failing_ms > EXPORT_GRACE_MS ? FINDING_FAILED
-                                                                         : FINDING_WARNING,
-                         "telemetry", "Check the receiver, and see `kith telemetry`.",
-                         "%s fails on " BYTES_FMT ": " BYTES_FMT, telemetry_sink_name(e->sink),
-                         BYTES_ARG(e->host), BYTES_ARG(e->error));
-        else if (!e->reported_ms)
-            findings_add(f, FINDING_WARNING, "telemetry",
-                         "A host with an older version exports nothing until it is upgraded.",
-                         BYTES_FMT " has not reported on %s", BYTES_ARG(e->host),
-                         telemetry_sink_name(e->sink));
-    }
-    if (all && f->failures + f->warnings == before)
-        findings_add(f, FINDING_OK, "telemetry", NULL, "no export is failing");
-}
-
-static void check_alerts(struct findings *f)
-{
-    const struct alert_list *all =
-        fetch(f, "alerts", WIRE_GET_ALERTS, &(struct get_alerts){0}, WIRE_ALERT_LIST);
-
-    for (uint32_t i = 0; all && i < all->alerts_n; i++) {
-        const struct alert_info *a = &all->alerts[i];
-        bool critical = a->severity == ALERT_SEVERITY_CRITICAL && !a->silenced_ms;
-
-        findings_add(f, critical ? FINDING_FAILED : FINDING_WARNING, "alerts",
-                     arena_str(&f->k->mem, a->advice), BYTES_FMT "%s: " BYTES_FMT,
-                     BYTES_ARG(a->rule), a->silenced_ms ? " (silenced)" : "", BYTES_ARG(a->text));
-    }
-    if (all && all->more)
-        findings_add(f, FINDING_WARNING, "alerts", NULL, "%u more are firing", all->more);
-    else if (all && !all->alerts_n)
-        findings_add(f, FINDING_OK, "alerts", NULL, "none firing");
+        cluster_check_failed(f, check, !a.result && a.kind == WIRE_FAILED ? a.answer : NULL);
 }
 
 int kith_status(struct kith *k)
 {
-    struct findings f = {.k = k};
+    struct findings f = {0};
     int status;
     const struct info *info = ask(k, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, &status);
 
     if (!info)
         return status;
-    const struct member_list *hosts =
-        fetch(&f, "hosts", WIRE_GET_MEMBERS, &(struct get_members){.all = true}, WIRE_MEMBER_LIST);
+    for (size_t i = 0; i < cluster_checks_n; i++) {
+        if (cluster_check_is_supported(&cluster_checks[i], info))
+            run_check(k, &f, &cluster_checks[i]);
+    }
+    return print_findings(k, &f);
+}
 
-    if (hosts)
-        check_hosts(&f, hosts);
-    check_services(&f);
-    check_volumes(&f);
-    check_backups(&f);
-    check_certificates(&f);
-    if (has_counter(info, "telemetry.sinks"))
-        check_telemetry(&f);
-    check_alerts(&f);
-    return findings_print(&f);
+/* ---- doctor ---- */
+
+static int read_config(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)
+{
+    return config_read(ret, text, mem, errors);
+}
+
+/* A context or a network address may name another host, so only a socket counts. */
+static const char *named_socket(const struct kith *k)
+{
+    const char *address = k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
+
+    return address && address[0] == '/' ? address : NULL;
+}
+
+static void check_firewall(struct findings *f, const struct config *config)
+{
+    const char *nft = host_checks_find_program("nft", &f->mem);
+    struct buf chains = {0};
+    bool listed =
+        nft && geteuid() == 0 &&
+        local_program_output(&chains, (const char *[]){nft, "list", "chains", NULL}) == KITH_DONE;
+
+    host_check_firewall(f, config, listed ? buf_cstr(&chains) : NULL);
+    buf_deinit(&chains);
+}
+
+static void check_host(struct kith *k, struct findings *f, const struct config *config)
+{
+    const char *data = host_checks_data_directory(config, &k->mem);
+    const char *socket = named_socket(k) ? named_socket(k) : host_checks_socket(data, &k->mem);
+    const struct info *daemon = NULL;
+
+    k->conn.options.address = socket;
+    if (access(socket, F_OK) == 0)
+        daemon = connection_query(&k->conn, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO,
+                                  DOCTOR_TIMEOUT_MS);
+    host_check_daemon(f, daemon, socket);
+    if (daemon)
+        host_check_peers(f,
+                         connection_query(&k->conn, WIRE_GET_MEMBERS, &(struct get_members){0},
+                                          WIRE_MEMBER_LIST, DOCTOR_TIMEOUT_MS),
+                         &daemon->id);
+    else
+        host_check_ports(f, config);
+    check_firewall(f, config);
+    host_check_clock(f, daemon);
+    host_check_disk(f, data);
+    host_check_kernel(f);
+    host_check_programs(f);
+}
+
+int kith_doctor(struct kith *k)
+{
+    struct findings f = {0};
+    struct config config = {0};
+    const char *path = kith_word(k, 0) ? kith_word(k, 0) : CONFIG_FILE;
+
+    if ((args_has(&k->args, FLAG_ADDR) && !named_socket(k)) || args_has(&k->args, FLAG_CONTEXT))
+        return kith_usage(k,
+                          "it checks the host that it runs on: run it there, or use `kith probe`");
+    if ((kith_word(k, 0) || access(path, F_OK) == 0) &&
+        files_read_other(path, read_config, &config, &k->mem, "kithd cannot start with it"))
+        return KITH_FAILED;
+    check_host(k, &f, &config);
+    return print_findings(k, &f);
 }

@@ -1,7 +1,6 @@
-/* What `kith probe` prints: a paragraph for each address, then where they differ; or all of it as one object. */
+#include "diagnose/probe_output.h"
+
 #include "base/mem.h"
-#include "cmd/kith/object.h"
-#include "cmd/kith/observe/probe.h"
 #include "view/safe.h"
 #include "wire/frame.h"
 
@@ -26,8 +25,7 @@ static const char *probe_result_name(enum probe_result r)
     return names[r];
 }
 
-/* What to do about it. */
-static const char *remedy(const struct probe_peer *p)
+static const char *remedy_of(const struct probe_peer *p)
 {
     switch (p->result) {
     case PROBE_OK:
@@ -62,12 +60,12 @@ static const char *remedy(const struct probe_peer *p)
     return "";
 }
 
-static double ms(kith_time us)
+static double to_ms(kith_time us)
 {
     return (double)us / 1000.0;
 }
 
-static kith_time rtt_at(const struct probe_peer *p, unsigned percent)
+static kith_time rtt_percentile(const struct probe_peer *p, unsigned percent)
 {
     return p->rtts_us[(p->rtts_n - 1) * percent / 100];
 }
@@ -77,35 +75,28 @@ static bool is_version_known(const struct probe_peer *p)
     return p->seen.stage >= CLIENT_ANSWERED && p->seen.peer.format != 0;
 }
 
-static const char *key_text(const struct kith *k, const struct probe_peer *p)
+static const char *key_text(const struct probe_peer *p, bool insecure)
 {
     if (p->local)
         return "none needed: the socket's file permissions decide";
-    return args_has(&k->args, FLAG_INSECURE) ? "none: the cluster runs without keys" : "admitted";
+    return insecure ? "none: the cluster runs without keys" : "admitted";
 }
 
 /* ---- queues ---- */
 
-/* A counter that tells of a lane's queue: lane.LANE.queued, queued_bytes, dropped_full or dropped_stale. */
+/* A counter of a lane's queue: lane.LANE.queued, queued_bytes, dropped_full or dropped_stale. */
 struct queue_counter {
     struct bytes lane, what;
     int64_t value;
 };
 
-static bool begins(struct bytes text, const char *with)
-{
-    size_t len = strlen(with);
-
-    return text.len >= len && memcmp(text.data, with, len) == 0;
-}
-
-/* False: it tells of something else. */
-static bool is_of_queue(const struct counter *c, struct queue_counter *ret)
+/* False: it is another counter. */
+static bool parse_queue_counter(const struct counter *c, struct queue_counter *ret)
 {
     static const char prefix[] = "lane.";
     const uint8_t *lane = c->name.data + sizeof(prefix) - 1, *end = c->name.data + c->name.len;
 
-    if (!begins(c->name, prefix))
+    if (!bytes_starts(c->name, bytes_str(prefix)))
         return false;
     const uint8_t *dot = memchr(lane, '.', (size_t)(end - lane));
 
@@ -114,10 +105,11 @@ static bool is_of_queue(const struct counter *c, struct queue_counter *ret)
     *ret = (struct queue_counter){.lane = bytes_of(lane, (size_t)(dot - lane)),
                                   .what = bytes_of(dot + 1, (size_t)(end - dot - 1)),
                                   .value = c->value};
-    return begins(ret->what, "queued") || begins(ret->what, "dropped_");
+    return bytes_starts(ret->what, bytes_str("queued")) ||
+           bytes_starts(ret->what, bytes_str("dropped_"));
 }
 
-/* ---- for programs ---- */
+/* ---- JSON ---- */
 
 static json_t *text_or_null(const char *text)
 {
@@ -129,7 +121,7 @@ static json_t *bytes_json(struct bytes text)
     return json_stringn_nocheck((const char *)text.data, text.len);
 }
 
-/* By lane, then what is counted of it. */
+/* By lane, then by counter. */
 static json_t *queues_json(const struct info *i)
 {
     json_t *lanes = json_object();
@@ -137,7 +129,7 @@ static json_t *queues_json(const struct info *i)
     for (uint32_t n = 0; n < i->counters_n; n++) {
         struct queue_counter c;
 
-        if (!is_of_queue(&i->counters[n], &c))
+        if (!parse_queue_counter(&i->counters[n], &c))
             continue;
         char *lane = bytes_to_str(c.lane), *what = bytes_to_str(c.what);
 
@@ -166,29 +158,29 @@ static void add_node(json_t *o, const struct probe_peer *p)
     json_object_set_new(o, "queues", queues_json(i));
 }
 
-static json_t *peer_json(const struct kith *k, const struct probe_peer *p)
+static json_t *peer_json(const struct probe_peer *p, bool insecure)
 {
     json_t *o = json_object();
 
     json_object_set_new(o, "addr", json_string(p->addr));
     json_object_set_new(o, "result", json_string(probe_result_name(p->result)));
     json_object_set_new(o, "why", text_or_null(p->why));
-    json_object_set_new(o, "todo", text_or_null(remedy(p)));
+    json_object_set_new(o, "todo", text_or_null(remedy_of(p)));
     json_object_set_new(o, "reached", json_boolean(p->seen.stage >= CLIENT_CONNECTED));
     json_object_set_new(o, "handshake", json_boolean(p->seen.stage >= CLIENT_SHAKEN));
     json_object_set_new(o, "admitted", json_boolean(p->result == PROBE_OK));
     json_object_set_new(o, "key",
-                        p->result == PROBE_OK ? json_string(key_text(k, p)) : json_null());
+                        p->result == PROBE_OK ? json_string(key_text(p, insecure)) : json_null());
     json_object_set_new(o, "proto_min",
                         is_version_known(p) ? json_integer(p->seen.peer.proto_min) : json_null());
     json_object_set_new(o, "proto_max",
                         is_version_known(p) ? json_integer(p->seen.peer.proto_max) : json_null());
     json_object_set_new(o, "pings", json_integer(p->rtts_n));
     if (p->result == PROBE_OK) {
-        json_object_set_new(o, "rtt_p50_ms", json_real(ms(rtt_at(p, 50))));
-        json_object_set_new(o, "rtt_p99_ms", json_real(ms(rtt_at(p, 99))));
-        json_object_set_new(o, "clock_ahead_ms", json_real(ms(p->ahead_us)));
-        json_object_set_new(o, "clock_error_ms", json_real(ms(p->ahead_error_us)));
+        json_object_set_new(o, "rtt_p50_ms", json_real(to_ms(rtt_percentile(p, 50))));
+        json_object_set_new(o, "rtt_p99_ms", json_real(to_ms(rtt_percentile(p, 99))));
+        json_object_set_new(o, "clock_ahead_ms", json_real(to_ms(p->ahead_us)));
+        json_object_set_new(o, "clock_error_ms", json_real(to_ms(p->ahead_error_us)));
     }
     if (p->info)
         add_node(o, p);
@@ -207,45 +199,45 @@ static json_t *difference_json(const struct probe_report *r, const struct probe_
     return o;
 }
 
-static void show_object(struct kith *k, const struct probe_report *r)
+json_t *probe_output_json(const struct probe_report *r)
 {
     json_t *o = json_object(), *peers = json_array(), *differences = json_array();
 
     for (uint32_t i = 0; i < r->peers_n; i++)
-        json_array_append_new(peers, peer_json(k, &r->peers[i]));
+        json_array_append_new(peers, peer_json(&r->peers[i], r->insecure));
     for (uint32_t i = 0; i < r->differences_n; i++)
         json_array_append_new(differences, difference_json(r, &r->differences[i]));
     json_object_set_new(o, "peers", peers);
     json_object_set_new(o, "differences", differences);
-    object_show(k, o);
+    return o;
 }
 
-/* ---- for people ---- */
+/* ---- text ---- */
 
-static void line(struct kith *k, const char *title)
+static void print_title(struct buf *out, const char *title)
 {
-    buf_printf(&k->out, "  %-11s ", title);
+    buf_printf(out, "  %-11s ", title);
 }
 
-static void show_node(struct kith *k, const struct probe_peer *p)
+static void print_node(struct buf *out, const struct probe_peer *p)
 {
     const struct info *i = p->info;
 
-    line(k, "node");
-    safe_line(&k->out, i->name);
-    buf_printf(&k->out, " (%s), up %llu s\n", ulid_text(&i->id).s,
+    print_title(out, "node");
+    safe_line(out, i->name);
+    buf_printf(out, " (%s), up %llu s\n", ulid_text(&i->id).s,
                (unsigned long long)i->uptime_ms / 1000);
-    line(k, "cluster");
-    buf_printf(&k->out, "%s\n",
+    print_title(out, "cluster");
+    buf_printf(out, "%s\n",
                ulid_is_zero(&i->cluster) ? "none: it has not joined yet"
                                          : ulid_text(&i->cluster).s);
-    line(k, "version");
-    safe_line(&k->out, i->version);
-    buf_printf(&k->out, ", protocol %u to %u (here %d to %d)\n", (unsigned)p->seen.peer.proto_min,
+    print_title(out, "version");
+    safe_line(out, i->version);
+    buf_printf(out, ", protocol %u to %u (here %d to %d)\n", (unsigned)p->seen.peer.proto_min,
                (unsigned)p->seen.peer.proto_max, FRAME_PROTO_MIN, FRAME_PROTO_MAX);
 }
 
-static void show_members(struct kith *k, const struct probe_peer *p)
+static void print_members(struct buf *out, const struct probe_peer *p)
 {
     uint32_t n[MEMBER_STATE_LEFT + 1] = {0}, restarting = 0;
 
@@ -257,21 +249,21 @@ static void show_members(struct kith *k, const struct probe_peer *p)
         else if (m->state <= MEMBER_STATE_LEFT)
             n[m->state]++;
     }
-    line(k, "sees");
-    buf_printf(&k->out, "%u alive, %u suspect, %u dead, %u left", n[MEMBER_STATE_ALIVE],
+    print_title(out, "sees");
+    buf_printf(out, "%u alive, %u suspect, %u dead, %u left", n[MEMBER_STATE_ALIVE],
                n[MEMBER_STATE_SUSPECT], n[MEMBER_STATE_DEAD], n[MEMBER_STATE_LEFT]);
     if (restarting > 0)
-        buf_printf(&k->out, ", %u restarting", restarting);
-    buf_str(&k->out, "\n");
+        buf_printf(out, ", %u restarting", restarting);
+    buf_str(out, "\n");
     if (n[MEMBER_STATE_ALIVE] == 1 && n[MEMBER_STATE_DEAD] > 0)
         buf_str(
-            &k->out,
+            out,
             "              it sees no other host: it is partitioned from them, or they are down; "
             "probe them too\n");
 }
 
-/* What waits in each lane for connections to take it, and what was given up. */
-static void show_queues(struct kith *k, const struct info *i)
+/* The frames that are queued in each lane, and those that were dropped. */
+static void print_queues(struct buf *out, const struct info *i)
 {
     int64_t dropped = 0;
     bool any = false;
@@ -279,61 +271,61 @@ static void show_queues(struct kith *k, const struct info *i)
     for (uint32_t n = 0; n < i->counters_n; n++) {
         struct queue_counter c;
 
-        if (!is_of_queue(&i->counters[n], &c))
+        if (!parse_queue_counter(&i->counters[n], &c))
             continue;
-        if (begins(c.what, "dropped_"))
+        if (bytes_starts(c.what, bytes_str("dropped_")))
             dropped += c.value;
         if (!bytes_equal_str(c.what, "queued"))
             continue;
         if (!any)
-            line(k, "queues");
-        buf_str(&k->out, any ? ", " : "");
-        safe_line(&k->out, c.lane);
-        buf_printf(&k->out, " %lld", (long long)c.value);
+            print_title(out, "queues");
+        buf_str(out, any ? ", " : "");
+        safe_line(out, c.lane);
+        buf_printf(out, " %lld", (long long)c.value);
         any = true;
     }
     if (any)
-        buf_printf(&k->out, " frames waiting; %lld dropped since it started\n", (long long)dropped);
+        buf_printf(out, " frames waiting; %lld dropped since it started\n", (long long)dropped);
 }
 
-static void show_good(struct kith *k, const struct probe_peer *p)
+static void print_success(struct buf *out, const struct probe_peer *p, bool insecure)
 {
     if (p->info)
-        show_node(k, p);
-    line(k, "key");
-    buf_printf(&k->out, "%s\n", key_text(k, p));
-    line(k, "round trip");
-    buf_printf(&k->out, "p50 %.3f ms, p99 %.3f ms, of %u\n", ms(rtt_at(p, 50)), ms(rtt_at(p, 99)),
-               p->rtts_n);
-    line(k, "clock");
-    buf_printf(&k->out, "%.3f ms %s this host's, +/- %.3f\n",
-               ms(p->ahead_us < 0 ? -p->ahead_us : p->ahead_us),
-               p->ahead_us < 0 ? "behind" : "ahead of", ms(p->ahead_error_us));
+        print_node(out, p);
+    print_title(out, "key");
+    buf_printf(out, "%s\n", key_text(p, insecure));
+    print_title(out, "round trip");
+    buf_printf(out, "p50 %.3f ms, p99 %.3f ms, of %u\n", to_ms(rtt_percentile(p, 50)),
+               to_ms(rtt_percentile(p, 99)), p->rtts_n);
+    print_title(out, "clock");
+    buf_printf(out, "%.3f ms %s this host's, +/- %.3f\n",
+               to_ms(p->ahead_us < 0 ? -p->ahead_us : p->ahead_us),
+               p->ahead_us < 0 ? "behind" : "ahead of", to_ms(p->ahead_error_us));
     if (p->info && p->info->clock_ahead)
-        buf_str(&k->out,
+        buf_str(out,
                 "              it is ahead of most other hosts, which blocks its writes to the "
                 "cluster state: correct it\n");
     if (p->members)
-        show_members(k, p);
+        print_members(out, p);
     if (p->info)
-        show_queues(k, p->info);
+        print_queues(out, p->info);
     if (!p->info || !p->members)
-        buf_str(&k->out, "  it refuses some requests from this key\n");
+        buf_str(out, "  it refuses some requests from this key\n");
 }
 
-static void show_bad(struct kith *k, const struct probe_peer *p)
+static void print_failure(struct buf *out, const struct probe_peer *p)
 {
-    buf_str(&k->out, "  ");
-    safe_line(&k->out, bytes_str(p->why));
-    buf_printf(&k->out, "\n  to do: %s\n", remedy(p));
+    buf_str(out, "  ");
+    safe_line(out, bytes_str(p->why));
+    buf_printf(out, "\n  to do: %s\n", remedy_of(p));
     if (p->seen.stage >= CLIENT_CONNECTED && p->seen.stage < CLIENT_SHAKEN)
-        buf_str(&k->out, "  reached: yes, handshake: no\n");
+        buf_str(out, "  reached: yes, handshake: no\n");
     else if (p->seen.stage >= CLIENT_SHAKEN)
-        buf_str(&k->out, "  reached: yes, handshake: yes\n");
+        buf_str(out, "  reached: yes, handshake: yes\n");
 }
 
-/* Those that hold different rows are named, though it is no fault: rows may be under way. */
-static bool registries_differ(const struct probe_report *r)
+/* This is only a hint, because rows may be in flight. */
+static bool states_differ(const struct probe_report *r)
 {
     const struct info *first = NULL;
 
@@ -347,7 +339,7 @@ static bool registries_differ(const struct probe_report *r)
     return false;
 }
 
-static void show_differences(struct kith *k, const struct probe_report *r)
+static void print_differences(struct buf *out, const struct probe_report *r)
 {
     uint32_t answered = 0;
 
@@ -355,41 +347,37 @@ static void show_differences(struct kith *k, const struct probe_report *r)
         answered += r->peers[i].members != NULL;
     if (answered < 2)
         return;
-    buf_printf(&k->out, "\n%s\n",
+    buf_printf(out, "\n%s\n",
                r->differences_n > 0 ? "They differ:"
                                     : "They see the same members in the same state.");
     for (uint32_t i = 0; i < r->differences_n; i++) {
         const struct probe_difference *d = &r->differences[i];
 
-        buf_str(&k->out, "  ");
-        safe_line(&k->out, bytes_str(d->what));
-        buf_byte(&k->out, ':');
+        buf_str(out, "  ");
+        safe_line(out, bytes_str(d->what));
+        buf_byte(out, ':');
         for (uint32_t j = 0; j < r->peers_n; j++)
             if (d->saw[j])
-                buf_printf(&k->out, " %s at %s;", d->saw[j], r->peers[j].addr);
-        k->out.data[k->out.len - 1] = '\n';
+                buf_printf(out, " %s at %s;", d->saw[j], r->peers[j].addr);
+        out->data[out->len - 1] = '\n';
     }
-    if (registries_differ(r))
+    if (states_differ(r))
         buf_str(
-            &k->out,
+            out,
             "Their cluster states differ: updates may be in flight; if this persists, check for "
             "a network partition between them.\n");
 }
 
-void probe_show(struct kith *k, const struct probe_report *r)
+void probe_output_print(struct buf *out, const struct probe_report *r)
 {
-    if (object_wanted(k)) {
-        show_object(k, r);
-        return;
-    }
     for (uint32_t i = 0; i < r->peers_n; i++) {
         const struct probe_peer *p = &r->peers[i];
 
-        buf_printf(&k->out, "%s%s: %s\n", i > 0 ? "\n" : "", p->addr, probe_result_name(p->result));
+        buf_printf(out, "%s%s: %s\n", i > 0 ? "\n" : "", p->addr, probe_result_name(p->result));
         if (p->result == PROBE_OK)
-            show_good(k, p);
+            print_success(out, p, r->insecure);
         else
-            show_bad(k, p);
+            print_failure(out, p);
     }
-    show_differences(k, r);
+    print_differences(out, r);
 }

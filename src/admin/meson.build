@@ -1,0 +1,14 @@
+# Layer 9: the procedures of `kith` that take several requests or steps.
+kith_admin_deps = [kith_connection_dep, kith_diagnose_dep, kith_metrics_analysis_dep, jansson]
+kith_admin = static_library(
+    'kith_admin',
+    files(
+        'history_query.c',
+        'shutdown.c',
+    ),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    dependencies: kith_admin_deps,
+)
+kith_admin_dep = declare_dependency(link_with: kith_admin, include_directories: kith_inc, dependencies: kith_admin_deps)

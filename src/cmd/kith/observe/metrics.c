@@ -1,0 +1,169 @@
+/* `kith plot`, `kith forecast` and `kith top`. */
+#include "admin/history_query.h"
+#include "cmd/kith/ask.h"
+#include "cmd/kith/terminal.h"
+#include "metrics/analysis/top.h"
+#include "view/chart.h"
+#include "view/view_forecast.h"
+#include "view/view_history.h"
+#include "view/view_yaml.h"
+
+#define DEFAULT_SINCE_MS (60 * 60 * 1000)
+#define TOP_REFRESH_US   (2 * KITH_SEC)
+#define TOP_OTHER_LINES  5 /* the titles, and what is between the tables */
+#define TOP_TIMEOUTS_MAX 2 /* after so many, no further host is queried */
+
+/* ---- plot and forecast ---- */
+
+static int find_history(struct kith *k, struct get_history query, struct history_values *ret)
+{
+    const char *subject = kith_word(k, 0), *metric = kith_word(k, 1);
+    int status =
+        history_query_find(ret, &k->conn, history_query_selector(subject, metric, &k->mem), query);
+
+    if (status != KITH_DONE || ret->series_n)
+        return status;
+    if (!metric)
+        return kith_failed(
+            "there is no series '%s': docs/guides/operate/monitoring.md lists them, and a new "
+            "one appears after 10 seconds",
+            subject);
+    return kith_failed(
+        "there is no metric '%s' for %s: docs/guides/operate/monitoring.md lists them, and a "
+        "new one appears after 10 seconds",
+        metric, subject);
+}
+
+int kith_plot(struct kith *k)
+{
+    int64_t now_ms = ask_wall_ms();
+    struct get_history query = {0};
+    struct history_values all;
+
+    if (k->args.format == VIEW_YAML)
+        return kith_usage(k, "-o yaml: expected table, json or csv");
+    query.forecast = k->args.format == VIEW_TABLE && terminal_is_there();
+    query.from_ms =
+        now_ms - (args_has(&k->args, FLAG_SINCE) ? k->args.number[FLAG_SINCE] : DEFAULT_SINCE_MS);
+    if (k->args.format == VIEW_TABLE && terminal_is_there()) /* a step for each column */
+        query.step_ms =
+            (uint32_t)((now_ms - query.from_ms) / (terminal_columns() - CHART_LABEL - 1));
+    int status = find_history(k, query, &all);
+
+    if (status != KITH_DONE)
+        return status;
+    if (k->args.format == VIEW_JSON)
+        view_history_json(&k->out, &all);
+    else if (k->args.format == VIEW_CSV)
+        view_history_csv(&k->out, &all);
+    else if (terminal_is_there())
+        chart_draw(&k->out, &all, terminal_columns(), terminal_has_blocks());
+    else
+        chart_table(&k->out, &all);
+    return kith_print(k);
+}
+
+int kith_forecast(struct kith *k)
+{
+    struct get_history query = {.forecast = true};
+    struct history_values all;
+
+    if (k->args.format == VIEW_YAML)
+        return kith_usage(k, "-o yaml: expected table or json");
+    int status = find_history(k, query, &all);
+
+    if (status != KITH_DONE)
+        return status;
+    for (uint32_t i = 0; i < all.series_n; i++) {
+        if (!all.series[i].forecast)
+            return kith_failed(
+                "the host that keeps " BYTES_FMT
+                " has no forecast for it: its kithd is older, or there are too many series",
+                BYTES_ARG(all.series[i].series));
+    }
+    if (k->args.format == VIEW_JSON)
+        view_history_json(&k->out, &all);
+    for (uint32_t i = 0; k->args.format != VIEW_JSON && i < all.series_n; i++)
+        forecast_show(&k->out, &all.series[i], terminal_is_there() ? terminal_columns() : 0,
+                      terminal_has_blocks());
+    return kith_print(k);
+}
+
+/* ---- top ---- */
+
+static void query_instances(struct kith *k, struct top *t)
+{
+    uint32_t timeouts = 0; /* a daemon that does not know the request does not respond either */
+
+    for (uint32_t i = 0; i < t->hosts_n && i < TOP_HOSTS_MAX && timeouts < TOP_TIMEOUTS_MAX; i++) {
+        struct get_history query = top_query(ask_wall_ms(), &k->mem);
+        struct ulid_text id = ulid_text(&t->hosts[i].id);
+
+        query.node = bytes_str(id.s);
+        struct ask a = ask_once(k, WIRE_GET_HISTORY, &query, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+
+        timeouts += a.result != KITH_CLIENT_OK;
+        top_add_host(t, t->hosts[i].name,
+                     !a.result && a.kind == WIRE_HISTORY_VALUES ? a.answer : NULL);
+    }
+}
+
+static void print_top_object(struct kith *k, const struct top *t)
+{
+    json_t *all = top_json(t);
+
+    if (k->args.format == VIEW_YAML)
+        view_yaml_write(&k->out, all, 0);
+    else
+        view_json_write(&k->out, all, JSON_INDENT(2) | JSON_REAL_PRECISION(9));
+    buf_str(&k->out, k->args.format == VIEW_YAML ? "" : "\n");
+    json_decref(all);
+}
+
+/* A live display has as many rows as fit on the terminal. */
+static void print_top_tables(struct kith *k, const struct top *t, bool live)
+{
+    uint32_t lines = live ? terminal_lines() - TOP_OTHER_LINES : UINT32_MAX;
+    uint32_t hosts = live ? (t->hosts_n < lines / 3 ? t->hosts_n : lines / 3) : UINT32_MAX;
+
+    if (args_has(&k->args, FLAG_LIMIT))
+        hosts = lines = (uint32_t)k->args.number[FLAG_LIMIT];
+    else if (live)
+        lines -= hosts;
+    top_print(&k->out, t, hosts, lines);
+}
+
+static int show_top(struct kith *k, bool live)
+{
+    struct top t;
+    int status;
+    const struct member_list *members =
+        ask(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+
+    if (!members)
+        return status;
+    top_init(&t, members);
+    query_instances(k, &t);
+    if (live)
+        buf_str(&k->out, "\033[H\033[J"); /* clears the screen */
+    if (k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE)
+        print_top_tables(k, &t, live);
+    else
+        print_top_object(k, &t);
+    top_deinit(&t);
+    arena_reset(&k->mem);
+    return kith_print(k);
+}
+
+int kith_top(struct kith *k)
+{
+    bool live = terminal_is_there() && k->args.format == VIEW_TABLE;
+    int status = show_top(k, live);
+
+    while (live && status == KITH_DONE) {
+        for (kith_time until_us = ask_now() + TOP_REFRESH_US; ask_now() < until_us;)
+            ask_pause();
+        status = show_top(k, live);
+    }
+    return status;
+}

@@ -1,0 +1,245 @@
+#include "metrics/analysis/backtest.h"
+
+#include "base/mem.h"
+#include "control/scaling/scale_policy.h"
+#include "control/scaling/work.h"
+#include "metrics/analysis/history_series.h"
+#include "metrics/forecast/minutes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define MINUTE_MS          60000
+#define HOUR_MS            3600000
+#define DECISIONS_PER_STEP 6u
+#define FORECAST_STEPS     2u /* as far as the daemon forecasts */
+#define DEFAULT_MAX        100u
+
+void backtest_init(struct backtest *b, const struct service_spec *spec, uint32_t instances)
+{
+    *b = (struct backtest){.spec = spec, .scale = spec->scale, .instances = instances};
+    if (!b->scale.max)
+        b->scale = (struct scale_spec){.min = 1, .max = DEFAULT_MAX};
+}
+
+/* ---- the recorded load ---- */
+
+struct get_history backtest_query(const struct backtest *b, int64_t from_ms, struct arena *mem)
+{
+    static const char *const metrics[][2] = {
+        {"instance", "*/cpu"},         {"instance", "*/requests"},  {"instance", "*/latency_p50"},
+        {"instance", "*/latency_p95"}, {"service", "requests"},     {"service", "latency_p50"},
+        {"service", "latency_p95"},    {"service", METRIC_STARTING}};
+    enum { METRICS = sizeof(metrics) / sizeof(metrics[0]) };
+    struct bytes *series = arena_array(mem, METRICS, sizeof(*series));
+
+    for (size_t i = 0; i < METRICS; i++)
+        series[i] = bytes_str(arena_printf(mem, "%s/" BYTES_FMT "/%s", metrics[i][0],
+                                           BYTES_ARG(b->spec->name), metrics[i][1]));
+    return (struct get_history){.series = series,
+                                .series_n = METRICS,
+                                .from_ms = from_ms,
+                                .step_ms = b->step_ms ? b->step_ms : MINUTE_MS};
+}
+
+/* Another metric of the instance or service that has the series `requests`. */
+static const struct history_values_series *find_sibling(const struct history_values *h,
+                                                        struct bytes requests, const char *metric)
+{
+    size_t prefix_len = requests.len - strlen("requests");
+
+    for (uint32_t i = 0; i < h->series_n; i++) {
+        if (h->series[i].series.len == prefix_len + strlen(metric) &&
+            history_series_has_suffix(h->series[i].series, metric) &&
+            memcmp(h->series[i].series.data, requests.data, prefix_len) == 0)
+            return &h->series[i];
+    }
+    return NULL;
+}
+
+static void append_value(struct metric_value *values, uint32_t *n,
+                         const struct history_values_series *s, uint32_t step)
+{
+    if (s && step < s->values_n && s->values[step])
+        values[(*n)++] = (struct metric_value){
+            .series = s->series, .value = s->values[step] - 1, .unit = s->unit};
+}
+
+static uint64_t count_starting(const struct history_values *h, uint32_t step)
+{
+    for (uint32_t i = 0; i < h->series_n; i++) {
+        const struct history_values_series *s = &h->series[i];
+
+        if (history_series_has_suffix(s->series, "/" METRIC_STARTING) && step < s->values_n &&
+            s->values[step])
+            return (s->values[step] - 1 + 999) / 1000;
+    }
+    return 0;
+}
+
+/* The history has only the number of instances that were starting. The busiest ones are assumed to be those. */
+static void mark_starting(struct metric_value *values, uint32_t n, uint64_t starting)
+{
+    for (; starting; starting--) {
+        struct metric_value *busiest = NULL;
+
+        for (struct metric_value *f = values; f < values + n; f++) {
+            if (history_series_has_suffix(f->series, "/cpu") && !f->starting &&
+                (!busiest || f->value > busiest->value))
+                busiest = f;
+        }
+        if (!busiest)
+            return;
+        busiest->starting = true;
+    }
+}
+
+/* work_seen() needs the metrics in the order in which a daemon reports them. */
+static void add_load(struct backtest *b, const struct history_values *h, struct arena *mem)
+{
+    struct metric_value *values = arena_array(mem, h->series_n + 1, sizeof(*values));
+
+    for (uint32_t step = 0; step < h->steps; step++) {
+        int64_t at = (h->from_ms - b->from_ms) / b->step_ms + step;
+        uint32_t n = 0;
+        uint64_t busy;
+        bool slow;
+
+        for (uint32_t i = 0; i < h->series_n; i++) {
+            const struct history_values_series *s = &h->series[i];
+
+            if (history_series_has_suffix(s->series, "/cpu") ||
+                history_series_has_suffix(s->series, "/requests"))
+                append_value(values, &n, s, step);
+            if (!history_series_has_suffix(s->series, "/requests"))
+                continue;
+            append_value(values, &n, find_sibling(h, s->series, "latency_p50"), step);
+            append_value(values, &n, find_sibling(h, s->series, "latency_p95"), step);
+        }
+        mark_starting(values, n, count_starting(h, step));
+        if (at < 0 || at >= b->steps || !n || !work_seen(b->spec, values, n, &busy, &slow))
+            continue;
+        b->busy[at] += busy + !b->busy[at];
+        b->slow[at] = b->slow[at] || slow;
+    }
+}
+
+void backtest_add_host(struct backtest *b, const struct history_values *response, struct arena *mem)
+{
+    if (!response->series_n || !response->steps)
+        return;
+    if (!b->steps) {
+        b->from_ms = response->from_ms;
+        b->step_ms = response->step_ms;
+        b->steps = response->steps;
+        b->busy = arena_array(mem, b->steps, sizeof(*b->busy));
+        b->slow = arena_array(mem, b->steps, sizeof(*b->slow));
+    }
+    if (response->step_ms == b->step_ms)
+        add_load(b, response, mem);
+}
+
+/* ---- the replay ---- */
+
+static void count_step(struct backtest_outcome *o, const struct backtest *b, uint32_t step,
+                       uint32_t instances)
+{
+    o->instance_ms += (uint64_t)instances * b->step_ms;
+    o->short_steps += b->busy[step] - 1 > instances * UINT64_C(1000);
+    o->most = instances > o->most ? instances : o->most;
+    o->least = instances < o->least ? instances : o->least;
+    o->steps++;
+}
+
+static struct backtest_outcome replay_scaled(const struct backtest *b)
+{
+    struct backtest_outcome o = {.least = UINT32_MAX};
+    struct minutes *minutes = mem_alloc(sizeof(*minutes));
+    struct scale_past past = {0};
+    uint32_t instances = b->instances;
+    bool grew = false;
+
+    minutes_init(minutes, b->step_ms / 1000, FORECAST_STEPS);
+    for (uint32_t step = 0; step < b->steps; step++) {
+        int64_t at_ms = b->from_ms + (int64_t)step * b->step_ms;
+        struct scale_load load = {.expected = (uint64_t)minutes->high};
+
+        if (!b->busy[step])
+            continue;
+        load.now = b->busy[step] - 1;
+        load.slow = b->slow[step];
+        count_step(&o, b, step, instances);
+        for (uint32_t i = 0; i < DECISIONS_PER_STEP; i++) {
+            uint32_t wanted = scale_decide(&past, &b->scale, &load, instances,
+                                           (at_ms + i * b->step_ms / DECISIONS_PER_STEP) * KITH_MS)
+                                  .count;
+
+            o.changes += wanted != instances;
+            o.turns += wanted < instances && grew;
+            grew = wanted == instances ? grew : wanted > instances;
+            instances = wanted;
+        }
+        minutes_add(minutes, (uint64_t)at_ms / 1000, (double)load.now);
+    }
+    mem_free(minutes);
+    return o;
+}
+
+static struct backtest_outcome replay_fixed(const struct backtest *b)
+{
+    struct backtest_outcome o = {.least = UINT32_MAX};
+
+    for (uint32_t step = 0; step < b->steps; step++) {
+        if (b->busy[step])
+            count_step(&o, b, step, b->instances);
+    }
+    return o;
+}
+
+bool backtest_run(struct backtest_result *ret, const struct backtest *b)
+{
+    if (!b->steps)
+        return false;
+    *ret = (struct backtest_result){.scaled = replay_scaled(b), .fixed = replay_fixed(b)};
+    return ret->scaled.steps > 0;
+}
+
+/* ---- output ---- */
+
+static json_t *outcome_json(const char *policy, const struct backtest *b,
+                            const struct backtest_outcome *o)
+{
+    return json_pack("{s:s, s:f, s:I, s:I, s:f, s:I, s:I}", "policy", policy, "instance_hours",
+                     (double)o->instance_ms / HOUR_MS, "least", (json_int_t)o->least, "most",
+                     (json_int_t)o->most, "short_minutes",
+                     (double)o->short_steps * b->step_ms / MINUTE_MS, "changes",
+                     (json_int_t)o->changes, "turns", (json_int_t)o->turns);
+}
+
+static void print_outcome(struct buf *out, const char *policy, const struct backtest *b,
+                          const struct backtest_outcome *o)
+{
+    buf_printf(out, "%-22s %14.1f %6u %5u %14.0f %8u %6u\n", policy,
+               (double)o->instance_ms / HOUR_MS, o->least, o->most,
+               (double)o->short_steps * b->step_ms / MINUTE_MS, o->changes, o->turns);
+}
+
+void backtest_print(struct buf *out, const struct backtest *b, const struct backtest_result *result)
+{
+    char fixed[32];
+
+    snprintf(fixed, sizeof(fixed), "always %u, as now", b->instances);
+    buf_printf(out, BYTES_FMT ", from %u to %u by %s, over %.1f hours of history\n",
+               BYTES_ARG(b->spec->name), b->scale.min, b->scale.max, scale_by_name(b->scale.by),
+               (double)result->scaled.steps * b->step_ms / HOUR_MS);
+    buf_printf(out, "%-22s %14s %6s %5s %14s %8s %6s\n", "", "INSTANCE-HOURS", "LEAST", "MOST",
+               "MINUTES SHORT", "CHANGES", "TURNS");
+    print_outcome(out, "scale", b, &result->scaled);
+    print_outcome(out, fixed, b, &result->fixed);
+}
+
+json_t *backtest_json(const struct backtest *b, const struct backtest_result *result)
+{
+    return json_pack("[o, o]", outcome_json("scale", b, &result->scaled),
+                     outcome_json("count", b, &result->fixed));
+}

@@ -1,0 +1,102 @@
+#include "metrics/analysis/slo.h"
+
+#include "base/mem.h"
+#include "metrics/analysis/history_series.h"
+
+#include <stdlib.h>
+
+#define COST_TAG            "cost"
+#define COST_MAX            1000000000.0
+#define DEFAULT_IN_TIME_PPM 990000 /* for a service without an SLO of availability */
+/* Per span. A step counts in full even if the cluster is younger, so long steps would exaggerate a short outage. */
+#define STEPS 1440
+
+struct get_history slo_query(const char *pattern, uint32_t span, int64_t now_ms, struct arena *mem)
+{
+    struct bytes *series = arena_alloc(mem, sizeof(*series));
+
+    *series = bytes_str(pattern);
+    return (struct get_history){.series = series,
+                                .series_n = 1,
+                                .from_ms = now_ms - sla_spans[span].ms,
+                                .to_ms = now_ms,
+                                .step_ms = (uint32_t)(sla_spans[span].ms / STEPS)};
+}
+
+/* Over all series whose names have that prefix and suffix. */
+static struct sla_kept evaluate_span(const struct slo_input *input, uint32_t span,
+                                     const char *prefix, const char *suffix, uint32_t objective_ppm,
+                                     struct arena *mem)
+{
+    const struct slo_history *history = &input->spans[span];
+    uint32_t n = 0, capacity = 0;
+
+    for (uint32_t i = 0; i < history->responses_n; i++)
+        capacity += history->responses[i]->series_n;
+    const struct history_values_series **found = arena_array(mem, capacity, sizeof(*found));
+
+    for (uint32_t i = 0; i < history->responses_n; i++) {
+        for (uint32_t j = 0; j < history->responses[i]->series_n; j++) {
+            const struct history_values_series *s = &history->responses[i]->series[j];
+
+            if (bytes_starts(s->series, bytes_str(prefix)) &&
+                history_series_has_suffix(s->series, suffix))
+                found[n++] = s;
+        }
+    }
+    return sla_kept(found, n, objective_ppm, sla_spans[span].ms);
+}
+
+static uint64_t host_cost_cents(const struct member_info *m)
+{
+    for (uint32_t i = 0; i < m->tags_n; i++) {
+        if (!bytes_equal_str(m->tags[i].key, COST_TAG))
+            continue;
+        char *text = bytes_to_str(m->tags[i].value), *end;
+        double cost = strtod(text, &end);
+        bool valid = end != text && cost > 0 && cost < COST_MAX;
+
+        mem_free(text);
+        return valid ? (uint64_t)(cost * 100 + 0.5) : 0;
+    }
+    return 0;
+}
+
+static uint64_t service_cost_cents(const struct member_list *members, const struct instances *all,
+                                   struct bytes service)
+{
+    uint64_t sum = 0;
+
+    for (uint32_t i = 0; i < members->members_n; i++) {
+        uint64_t own = 0, total = 0;
+
+        for (uint32_t j = 0; j < all->instances_n; j++) {
+            if (!ulid_equal(&all->instances[j].node, &members->members[i].id))
+                continue;
+            total++;
+            own += bytes_equal(all->instances[j].service, service);
+        }
+        sum += total ? host_cost_cents(&members->members[i]) * own / total : 0;
+    }
+    return sum;
+}
+
+struct sla_service slo_evaluate(const struct slo_input *input, struct bytes name,
+                                const struct service_spec *spec, struct arena *mem)
+{
+    const char *of_service = arena_printf(mem, "service/" BYTES_FMT "/", BYTES_ARG(name));
+    const char *of_instances = arena_printf(mem, "instance/" BYTES_FMT "/", BYTES_ARG(name));
+    struct sla_service row = {.name = name,
+                              .available_ppm = spec->sla.available_ppm,
+                              .latency_p95_ms = spec->sla.latency_p95_ms,
+                              .cost_cents =
+                                  service_cost_cents(input->members, input->instances, name)};
+    uint32_t in_time_ppm = row.available_ppm ? row.available_ppm : DEFAULT_IN_TIME_PPM;
+
+    for (uint32_t span = 0; span < SLA_SPANS; span++) {
+        row.available[span] =
+            evaluate_span(input, span, of_service, "/available", row.available_ppm, mem);
+        row.in_time[span] = evaluate_span(input, span, of_instances, "/in_time", in_time_ppm, mem);
+    }
+    return row;
+}

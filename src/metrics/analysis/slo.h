@@ -1,0 +1,34 @@
+#ifndef KITH_METRICS_ANALYSIS_SLO_H
+#define KITH_METRICS_ANALYSIS_SLO_H
+/*
+ * Computes the rows of the SLO report (view/sla_report.h) from the history, and the monthly cost of each service.
+ *
+ * A host's cost is the value of its tag `cost`. The instances on a host share it equally.
+ */
+#include "view/sla_report.h"
+#include "wire/gen/client.h"
+
+/* Every host records the availability of all services, but only the latency of its own instances. */
+#define SLO_AVAILABLE_SERIES "service/*/available"
+#define SLO_IN_TIME_SERIES   "instance/*/*/in_time"
+
+/* The responses for one of sla_spans. */
+struct slo_history {
+    const struct history_values **responses;
+    uint32_t responses_n;
+};
+
+struct slo_input {
+    const struct member_list *members;
+    const struct instances *instances;
+    struct slo_history spans[SLA_SPANS];
+};
+
+/* The request for one of those series over sla_spans[span], without its `node`. */
+struct get_history slo_query(const char *pattern, uint32_t span, int64_t now_ms, struct arena *mem);
+
+/* The result borrows `name`. `mem` is for temporary data. */
+struct sla_service slo_evaluate(const struct slo_input *input, struct bytes name,
+                                const struct service_spec *spec, struct arena *mem);
+
+#endif

@@ -1,0 +1,1 @@
+unit_modules = ['cluster_checks', 'host_checks', 'peer_probe']

@@ -1,0 +1,1 @@
+unit_modules = ['backtest', 'history_series', 'right_sizing', 'slo', 'top']
