@@ -19,6 +19,7 @@ SINCE = "436b2a3"
 EXEMPT = (LIST, "scripts/lint/user_text.py", "scripts/lint/selftest.py", "docs/protocol.md", "test/fuzz/seeds/")
 CODE = (".c", ".h", ".py", ".js", ".build")
 PROSE_IN_CODE = re.compile(r'^\s*\* .*|/\*.*|//.*|#\s.*|""".*|"(?:\\.|[^"\\])* (?:\\.|[^"\\])*"')
+DECLARED_NAME = re.compile(r'(member|label) = "\w+"')  # an identifier, in C or in traces
 HUNK = re.compile(r"@@ -\S+ \+(\d+)")
 
 
@@ -29,6 +30,8 @@ def terms(text: str) -> dict[str, str]:
 
 
 def prose(path: str, line: str) -> str:
+    if path.startswith("proto/machine/") and DECLARED_NAME.fullmatch(line):
+        return ""
     text = " ".join(PROSE_IN_CODE.findall(line)) if path.endswith(CODE) else line
     return re.sub(r"`[^`]*`|\{[^}]*\}", "", text)
 
