@@ -30,6 +30,7 @@
 #include "control/requests/metrics_report.h"
 #include "control/requests/request.h"
 #include "control/storage/volume_home.h"
+#include "state/table_schema.h"
 
 struct control *control_new(const struct members *members)
 {
@@ -85,27 +86,6 @@ void control_free(struct control *c)
     lookups_deinit(&c->endpoints.lookups);
     context_deinit(&c->context);
     mem_free(c);
-}
-
-static bool is_ours(enum table_id table)
-{
-    switch (table) {
-    case TABLE_ID_SERVICE:
-    case TABLE_ID_SPEC:
-    case TABLE_ID_VERSION:
-    case TABLE_ID_NAME:
-    case TABLE_ID_COUNT:
-    case TABLE_ID_PLACEMENT:
-    case TABLE_ID_INSTANCE:
-    case TABLE_ID_CLUSTER:
-    case TABLE_ID_JOB:
-    case TABLE_ID_LEASE:
-    case TABLE_ID_VOTERS:
-    case TABLE_ID_REALM:
-        return true;
-    default:
-        return false;
-    }
 }
 
 /* What a host created that is believed dead reaches this peer: a cut is healing, and whatever else that
@@ -346,7 +326,7 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
         executor_row(c, t, row);
     else if (row->table == TABLE_ID_ALERT)
         take_alert(c, t, row);
-    else if (is_ours(row->table))
+    else if (table_feeds(row->table, FEEDS_CATALOG))
         take(c, t, row);
     network_row_changed(&c->network, &c->context, row);
     https_row(&c->https, &c->context, t, row);

@@ -1,16 +1,9 @@
 #include "state/state_internal.h"
-
-static const enum table_id forgotten_tables[] = {
-    TABLE_ID_MEMBER,  TABLE_ID_INSTANCE, TABLE_ID_INTEREST,   TABLE_ID_REGISTRATION,
-    TABLE_ID_CONFIRM, TABLE_ID_SESSION,  TABLE_ID_MAINTENANCE};
+#include "state/table_schema.h"
 
 static bool goes_with_its_node(enum table_id table)
 {
-    for (size_t i = 0; i < sizeof(forgotten_tables) / sizeof(forgotten_tables[0]); i++) {
-        if (forgotten_tables[i] == table)
-            return true;
-    }
-    return (unsigned)table >= TABLE_OWN_FROM;
+    return table_schema(table)->lifetime == LIFETIME_HOST;
 }
 
 bool forgotten_says(struct state *s, const struct row *verdict)

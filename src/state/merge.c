@@ -1,20 +1,6 @@
 #include "state/merge.h"
 
 #include "state/hash.h"
-#include "state/table.h"
-#include "wire/gen/access.h"
-#include "wire/gen/audit.h"
-#include "wire/gen/batch.h"
-#include "wire/gen/bridge.h"
-#include "wire/gen/copy.h"
-#include "wire/gen/graph.h"
-#include "wire/gen/holder.h"
-#include "wire/gen/image.h"
-#include "wire/gen/rotation.h"
-#include "wire/gen/secret.h"
-#include "wire/gen/snapshot.h"
-#include "wire/gen/stack.h"
-#include "wire/gen/volume.h"
 
 #include <assert.h>
 #include <string.h>
@@ -22,110 +8,12 @@
 #define NODE_BYTES 16u
 #define SEEN_MAX   8u /* as in proto/state.toml: rows have one or two writers, seldom more */
 
-struct table_law {
-    const struct wire_struct *value;
-    enum table_rule rule;
-    bool keeps_conflicts;
-    uint16_t key_min, key_max; /* bytes */
-};
-
-static const struct table_law laws[] = {
-    [TABLE_ID_MEMBER] = {&member_row_struct, RULE_OWN, false, 16, 16},
-    [TABLE_ID_VERDICT] = {&verdict_row_struct, RULE_MAJOR, false, 16, 16},
-    [TABLE_ID_ADMISSION] = {&admission_row_struct, RULE_STAMP, true, 32, 32},
-    [TABLE_ID_SERVICE] = {&service_row_struct, RULE_STAMP, true, 16, 16},
-    [TABLE_ID_SPEC] = {&spec_row_struct, RULE_FROZEN, true, 32, 32},
-    [TABLE_ID_NAME] = {&name_row_struct, RULE_NAME, true, 1, 64},
-    [TABLE_ID_COUNT] = {&count_row_struct, RULE_STAMP, true, 16, 16},
-    [TABLE_ID_PLACEMENT] = {&placement_row_struct, RULE_MAJOR, false, 20, 32},
-    [TABLE_ID_INSTANCE] = {&instance_row_struct, RULE_OWN, false, 32, 32},
-    [TABLE_ID_COMMAND] = {&command_row_struct, RULE_FROZEN, true, 16, 16},
-    [TABLE_ID_COMMAND_EVENT] = {&command_event_row_struct, RULE_OWN, false, 36, 36},
-    [TABLE_ID_CLUSTER] = {/* by key */ NULL, RULE_STAMP, true, 1, STATE_KEY_MAX},
-    [TABLE_ID_COORD] = {&coord_struct, RULE_OWN, false, 16, 16},
-    [TABLE_ID_INTEREST] = {&interest_row_struct, RULE_OWN, false, 16, 16},
-    [TABLE_ID_REGISTRATION] = {&registration_row_struct, RULE_OWN, false, 32, 32},
-    [TABLE_ID_CONFIRM] = {&confirm_row_struct, RULE_OWN, false, 16, 16},
-    [TABLE_ID_KEY] = {&key_row_struct, RULE_STAMP, true, 1, KEY_OP_KEY_MAX},
-    [TABLE_ID_LOCK] = {&lock_row_struct, RULE_STAMP, false, 1, KEY_OP_KEY_MAX},
-    [TABLE_ID_SESSION] = {&session_row_struct, RULE_OWN, false, 32, 32},
-    [TABLE_ID_MAINTENANCE] = {&maintenance_row_struct, RULE_OWN, false, 32, 32},
-    [TABLE_ID_STORED] = {&stored_row_struct, RULE_OWN, false, 32, 80},
-    [TABLE_ID_COPY] = {&copy_row_struct, RULE_OWN, false, 32, 32},
-    [TABLE_ID_SNAPSHOT] = {&snapshot_row_struct, RULE_OWN, false, 32, 32},
-    [TABLE_ID_IMAGE] = {&image_row_struct, RULE_OWN, false, 32, 32},
-    [TABLE_ID_DATA] = {&data_row_struct, RULE_OWN, false, 32, 32},
-    [TABLE_ID_MESH_AUTHORITY] = {&mesh_authority_row_struct, RULE_OWN, false, 16, 16},
-    [TABLE_ID_VERSION] = {&version_row_struct, RULE_STAMP, false, 32, 32},
-    [TABLE_ID_JOB] = {&job_row_struct, RULE_MAJOR, false, 16, 16},
-    [TABLE_ID_LEASE] = {&lease_row_struct, RULE_MAJOR, false, 20, 32},
-    [TABLE_ID_BATCH] = {&batch_row_struct, RULE_MAJOR, false, 16, 16},
-    [TABLE_ID_DECISION] = {&decision_row_struct, RULE_MAJOR, false, 1, 32},
-    [TABLE_ID_VOTERS] = {&voters_row_struct, RULE_MAJOR, false, 1, 32},
-    [TABLE_ID_SECRET] = {&secret_row_struct, RULE_MAJOR, true, 1, 64},
-    [TABLE_ID_CERTIFICATE] = {&certificate_row_struct, RULE_MAJOR, false, 16, 16},
-    [TABLE_ID_STACK] = {&stack_row_struct, RULE_STAMP, false, 2, STATE_KEY_MAX},
-    [TABLE_ID_SEALING_KEY] = {&sealing_key_row_struct, RULE_STAMP, false, 65, 65},
-    [TABLE_ID_PAST_EDGES] = {&past_edges_row_struct, RULE_STAMP, false, 16, 16},
-    [TABLE_ID_ROTATION] = {/* by key */ NULL, RULE_MAJOR, false, 1, 32},
-    [TABLE_ID_ROTATED] = {&rotated_row_struct, RULE_OWN, false, 16, 16},
-    [TABLE_ID_NETWORK] = {&network_row_struct, RULE_OWN, false, 16, 16},
-    [TABLE_ID_SERVICE_ADDRESS] = {&service_address_row_struct, RULE_STAMP, false, 16, 16},
-    [TABLE_ID_TRIAL] = {&trial_row_struct, RULE_STAMP, false, 16, 16},
-    [TABLE_ID_FLAG] = {/* by key */ NULL, RULE_MAJOR, true, 1, STATE_KEY_MAX},
-    [TABLE_ID_FLAG_TALLY] = {&flag_tally_row_struct, RULE_OWN, false, 17, 79},
-    [TABLE_ID_BRIDGE] = {&bridge_row_struct, RULE_MAJOR, false, 1, 64},
-    [TABLE_ID_REMOTE] = {&remote_service_struct, RULE_STAMP, false, 1, STATE_KEY_MAX},
-    [TABLE_ID_REALM] = {&realm_row_struct, RULE_MAJOR, false, 1, 64},
-    [TABLE_ID_AUDIT] = {&audit_settings_struct, RULE_STAMP, false, 1, 32},
-    [TABLE_ID_AUDIT_HEAD] = {&audit_head_row_struct, RULE_OWN, false, 16, 16},
-    [TABLE_ID_ROLE] = {&role_row_struct, RULE_MAJOR, false, 1, ROLE_ROW_NAME_MAX},
-    [TABLE_ID_TOKEN] = {&token_row_struct, RULE_MAJOR, false, 32, 32},
-    [TABLE_ID_BUS_HOLDER] = {&bus_holder_row_struct, RULE_STAMP, false, 32, 32},
-    [TABLE_ID_LOGIN] = {&login_row_struct, RULE_MAJOR, false, 1, LOGIN_ROW_NAME_MAX},
-    [TABLE_ID_APP_TOKEN] = {&token_row_struct, RULE_OWN, false, 48, 48},
-    [TABLE_ID_BRIDGE_STATE] = {&bridge_state_row_struct, RULE_OWN, false, 17, 80},
-    [TABLE_ID_BACKUP] = {/* by key */ NULL, RULE_STAMP, false, 21, 33},
-    [TABLE_ID_ALERT] = {/* by key */ NULL, RULE_STAMP, false, 1, STATE_KEY_MAX},
-};
-
-/* Of tables that a later version has. */
-static const struct table_law later_shared = {NULL, RULE_MAJOR, false, 1, STATE_KEY_MAX};
-static const struct table_law later_own = {NULL, RULE_OWN, false, NODE_BYTES, STATE_KEY_MAX};
-
-bool table_is_none(enum table_id table)
-{
-    return table == 0 || (size_t)table >= TABLE_COUNT;
-}
-
-static const struct table_law *law_of(enum table_id table)
-{
-    size_t i = (size_t)table;
-
-    assert(!table_is_none(table));
-    if (i < sizeof(laws) / sizeof(laws[0]) && laws[i].key_max > 0)
-        return &laws[i];
-    return i < TABLE_OWN_FROM ? &later_shared : &later_own;
-}
-
-enum table_rule table_rule(enum table_id table)
-{
-    return law_of(table)->rule;
-}
-
-/* Whether the losers of concurrent writes are kept: of what people wrote, not of what peers decide
- * again by themselves (verdicts, placements). */
-const struct wire_struct *table_value(enum table_id table)
-{
-    return law_of(table)->value;
-}
-
 static bool keeps_conflicts(const struct row *row)
 {
     /* The other rows of that table say how far roll-outs are, which peers decide. */
     if (row->table == TABLE_ID_FLAG && !bytes_starts(row->key, bytes_str("flag/")))
         return false;
-    return law_of(row->table)->keeps_conflicts;
+    return table_schema(row->table)->conflicts != CONFLICTS_DROPPED;
 }
 
 bool row_is_tombstone(const struct row *row)
@@ -139,7 +27,7 @@ bool row_is_tombstone(const struct row *row)
 static bool value_is_good(enum table_id table, struct bytes key, struct bytes value,
                           struct arena *mem)
 {
-    const struct wire_struct *type = law_of(table)->value;
+    const struct wire_struct *type = table_value(table);
     struct wire_error err;
     const char *why;
     size_t len;
@@ -163,14 +51,14 @@ static bool record_is_good(const struct record *r, const struct ulid *cluster, s
     if (table_is_none(r->table))
         return false;
 
-    const struct table_law *law = law_of(r->table);
+    const struct table_schema *schema = table_schema(r->table);
     bool tombstone = (r->flags & ROW_TOMBSTONE) != 0;
 
     if (!ulid_is_zero(&r->cluster) && !ulid_equal(&r->cluster, cluster))
         return false;
-    if (r->namespace.len == 0 || r->key.len < law->key_min || r->key.len > law->key_max)
+    if (r->namespace.len == 0 || r->key.len < schema->key_min || r->key.len > schema->key_max)
         return false;
-    if (ulid_is_zero(&r->origin) || !version_is_good(law->rule, r->version) || r->expires_ms < 0)
+    if (ulid_is_zero(&r->origin) || !version_is_good(schema->rule, r->version) || r->expires_ms < 0)
         return false;
     return tombstone ? r->value.len == 0 : value_is_good(r->table, r->key, r->value, mem);
 }
@@ -182,7 +70,7 @@ int row_read(struct row *ret, struct bytes record, const struct ulid *cluster, s
 
     if (record_decode(&r, record, mem, &err) != 0 || !record_is_good(&r, cluster, mem))
         return STATE_BAD;
-    if (law_of(r.table)->rule == RULE_OWN && memcmp(r.key.data, r.origin.b, NODE_BYTES) != 0)
+    if (table_rule(r.table) == RULE_OWN && memcmp(r.key.data, r.origin.b, NODE_BYTES) != 0)
         return STATE_NOT_OWNER;
     *ret = (struct row){
         .table = r.table,

@@ -23,29 +23,10 @@
  * decode a row that the state has accepted, and must then leave the row's subject alone.
  */
 #include "state/state.h"
-
-/* How versions of a table are made and compared. */
-enum table_rule {
-    RULE_OWN,    /* (incarnation, sequence); only the node that opens the key writes */
-    RULE_STAMP,  /* (0, stamp) */
-    RULE_MAJOR,  /* (what the writer says, stamp) */
-    RULE_FROZEN, /* (generation, stamp), the first wins */
-    RULE_NAME,   /* (generation, stamp), the lowest ULID wins */
-};
+#include "state/table_schema.h"
 
 /* No honest count of starts, epochs or generations gets here; whoever comes after can still be larger. */
 #define STATE_MAJOR_MAX (UINT64_C(1) << 48)
-
-/* From this number on new tables are own and go with their node; those before it are shared, and ordered by version. */
-#define TABLE_OWN_FROM 48u
-
-/* A zero, or a number that no version gives to a table. */
-bool table_is_none(enum table_id table);
-/* The rule of any other. */
-enum table_rule table_rule(enum table_id table);
-
-/* What the values of a table are; NULL: several structs, by key, or this version does not know it. */
-const struct wire_struct *table_value(enum table_id table);
 
 /* Views `record` as a row, checked in everything that does not depend on other rows or the clock:
  * bounds, cluster (zero: of the envelope, so fine), the key's length, owner, version, and that the value

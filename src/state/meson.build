@@ -28,6 +28,7 @@ kith_state = static_library(
         'sync_answer.c',
         'sync_ask.c',
         'table.c',
+        'table_schema.c',
         'timeline.c',
         'turn.c',
         'votes.c',

@@ -62,27 +62,6 @@ void restore_start(struct restore *r, struct turn *t, const struct event_start *
     r->at_us = t->now_us;
 }
 
-static bool is_hosts_own(enum table_id table)
-{
-    switch (table) {
-    case TABLE_ID_MEMBER:
-    case TABLE_ID_INSTANCE:
-    case TABLE_ID_STORED:
-    case TABLE_ID_IMAGE:
-    case TABLE_ID_REGISTRATION:
-    case TABLE_ID_SESSION:
-    case TABLE_ID_MAINTENANCE:
-    case TABLE_ID_LOCK:   /* of sessions that have ended */
-    case TABLE_ID_VOTERS: /* those of then may be gone, and nothing could be decided without them */
-    case TABLE_ID_INTEREST:
-    case TABLE_ID_COORD:
-    case TABLE_ID_CONFIRM:
-        return true;
-    default:
-        return (unsigned)table >= TABLE_OWN_FROM;
-    }
-}
-
 struct tally {
     size_t restored, here, left_out;
 };
@@ -93,7 +72,8 @@ static void restore_one(struct turn *t, struct bytes bytes, bool alone, struct t
     struct record record;
     struct wire_error err;
 
-    if (record_decode(&record, bytes, &mem, &err) != 0 || is_hosts_own(record.table))
+    if (record_decode(&record, bytes, &mem, &err) != 0 ||
+        table_schema(record.table)->lifetime != LIFETIME_DURABLE)
         ; /* not counted: it is not meant to come back */
     else if (!alone && !state_held(t->state, record.table, record.key))
         tally->left_out++;

@@ -413,8 +413,7 @@ void state_start_empty(struct state *s)
         struct content *c;
 
         /* An admission that was revoked meanwhile is one with a later stamp, which wins. */
-        if (i == TABLE_ID_MEMBER || i == TABLE_ID_VERDICT || i == TABLE_ID_ADMISSION ||
-            i == TABLE_ID_VOTERS)
+        if (table_feeds((enum table_id)i, FEEDS_MEMBERSHIP) || i == TABLE_ID_VOTERS)
             continue;
         while ((c = table_first(&s->table, (enum table_id)i)) != NULL) {
             arena_reset(&s->scratch);

@@ -7,6 +7,7 @@
 #include "control/catalog/versions.h"
 #include "control/common/reply.h"
 #include "control/control_internal.h"
+#include "state/table_schema.h"
 #include "wire/gen/flag.h"
 #include "wire/gen/secret.h"
 #include "wire/text.h"
@@ -194,7 +195,7 @@ static struct bytes held_by(const struct context *c, const struct turn *t, const
 static bool can_undo(const struct context *c, const struct row *lost)
 {
     return !is_deleted(lost) && service_of(c, lost) &&
-           (lost->table == TABLE_ID_COUNT || lost->table == TABLE_ID_SERVICE);
+           table_schema(lost->table)->conflicts == CONFLICTS_UNDOABLE;
 }
 
 static void describe(const struct context *c, const struct turn *t, const struct conflict *from,

@@ -9,6 +9,7 @@
 #include "control/federation/residency.h"
 #include "control/federation/revoked.h"
 #include "state/hash.h"
+#include "state/table_schema.h"
 
 #include <string.h>
 
@@ -37,38 +38,15 @@ void bridges_start(struct bridges *b, const struct event_start *start)
     b->fresh = true;
 }
 
-/* What other clusters are told is made of these. */
-static bool is_told(enum table_id table)
-{
-    switch (table) {
-    case TABLE_ID_SERVICE:
-    case TABLE_ID_SPEC:
-    case TABLE_ID_NAME:
-    case TABLE_ID_INSTANCE:
-    case TABLE_ID_REGISTRATION:
-    case TABLE_ID_MAINTENANCE:
-    case TABLE_ID_MEMBER:
-    case TABLE_ID_VERDICT:
-    case TABLE_ID_ADMISSION: /* revocations */
-    case TABLE_ID_CLUSTER:   /* residency */
-    case TABLE_ID_ROLE:      /* of other clusters */
-    case TABLE_ID_AUDIT:     /* it is to have what is held back */
-    case TABLE_ID_INTEREST:  /* what is wanted of their topics */
-        return true;
-    default:
-        return false;
-    }
-}
-
 bool bridges_row(struct bridges *b, const struct row *row, kith_time now_us)
 {
     bool carries = b->links != NULL;
     bool own = row->table == TABLE_ID_BRIDGE ||
                (carries && (row->table == TABLE_ID_BRIDGE_STATE || row->table == TABLE_ID_REALM));
 
-    if (b->realms.count && realms_is_about(row->table))
+    if (b->realms.count && table_feeds(row->table, FEEDS_REALMS))
         b->at_us = kith_time_min(b->at_us, realms_touch(&b->realms));
-    if (!own && !(carries && is_told(row->table)))
+    if (!own && !(carries && table_feeds(row->table, FEEDS_BRIDGES)))
         return carries && b->at_us <= now_us;
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
         b->relays.read = false;

@@ -1,6 +1,7 @@
 #include "control/https/https.h"
 
 #include "control/https/certificate_status.h"
+#include "state/table_schema.h"
 
 void https_deinit(struct https *h)
 {
@@ -15,23 +16,9 @@ static void wake(struct https *h, struct context *c, const struct turn *t)
 
 static bool concerns(const struct row *row)
 {
-    switch (row->table) {
-    case TABLE_ID_LEASE:
+    if (row->table == TABLE_ID_LEASE) /* only those of certificate orders */
         return row->key.len && row->key.data[0] == CERTIFICATE_ID_MARK;
-    case TABLE_ID_CERTIFICATE:
-    case TABLE_ID_CLUSTER:
-    case TABLE_ID_SERVICE:
-    case TABLE_ID_SPEC:
-    case TABLE_ID_NAME:
-    case TABLE_ID_SECRET:
-    case TABLE_ID_SEALING_KEY:
-    case TABLE_ID_MEMBER:
-    case TABLE_ID_VERDICT:
-    case TABLE_ID_VOTERS:
-        return true;
-    default:
-        return false;
-    }
+    return table_feeds(row->table, FEEDS_HTTPS);
 }
 
 void https_row(struct https *h, struct context *c, const struct turn *t, const struct row *row)

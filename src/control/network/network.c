@@ -6,6 +6,7 @@
 #include "control/network/planning.h"
 #include "network/network_range.h"
 #include "state/hash.h"
+#include "state/table_schema.h"
 
 #include <string.h>
 
@@ -51,22 +52,8 @@ void network_touch(struct network *n, struct context *c)
 
 void network_row_changed(struct network *n, struct context *c, const struct row *row)
 {
-    switch (row->table) {
-    case TABLE_ID_SERVICE:
-    case TABLE_ID_SPEC:
-    case TABLE_ID_VERSION:
-    case TABLE_ID_NAME:
-    case TABLE_ID_REALM:
-    case TABLE_ID_PLACEMENT:
-    case TABLE_ID_INSTANCE:
-    case TABLE_ID_MAINTENANCE:
-    case TABLE_ID_NETWORK:
-    case TABLE_ID_SERVICE_ADDRESS:
+    if (table_feeds(row->table, FEEDS_NETWORK))
         network_touch(n, c);
-        break;
-    default:
-        break;
-    }
 }
 
 void network_applied(struct network *n, struct context *c, const struct network_status *status)

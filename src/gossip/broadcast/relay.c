@@ -1,6 +1,7 @@
 #include "gossip/broadcast/relay.h"
 
 #include "base/mem.h"
+#include "state/table_schema.h"
 
 /* Rows kept to be passed on at the end of the step. Beyond it they are left to repair. */
 #define RELAY_MAX       2048
@@ -68,7 +69,7 @@ void relay_free(struct relay *r)
 
 static bool about_members(enum table_id table)
 {
-    return table == TABLE_ID_MEMBER || table == TABLE_ID_VERDICT || table == TABLE_ID_ADMISSION;
+    return table_feeds(table, FEEDS_MEMBERSHIP);
 }
 
 static void pile_add(struct pile *p, struct bytes record, uint32_t max)

@@ -5,6 +5,6 @@ state_rows_dep = declare_dependency(
     dependencies: [kith_state_dep, cmocka],
 )
 
-unit_modules = ['content', 'digest', 'hash', 'journal', 'loads', 'members', 'merge', 'restore', 'signature', 'state', 'sync', 'table', 'turn']
+unit_modules = ['content', 'digest', 'hash', 'journal', 'loads', 'members', 'merge', 'restore', 'signature', 'state', 'sync', 'table', 'table_schema', 'turn']
 unit_sources = files('pipes.c')
 unit_deps = [state_rows_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep]

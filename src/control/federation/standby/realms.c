@@ -21,15 +21,6 @@ void realms_deinit(struct realms *r)
     mem_free(r->works);
 }
 
-bool realms_is_about(enum table_id table)
-{
-    return table == TABLE_ID_KEY || table == TABLE_ID_SERVICE || table == TABLE_ID_SPEC ||
-           table == TABLE_ID_VERSION || table == TABLE_ID_COUNT || table == TABLE_ID_NAME ||
-           table == TABLE_ID_ROLE || table == TABLE_ID_REALM || table == TABLE_ID_AUDIT ||
-           table == TABLE_ID_CLUSTER ||
-           table == TABLE_ID_BRIDGE; /* residency: rules, and where the other one is */
-}
-
 kith_time realms_touch(struct realms *r)
 {
     kith_time at_us = KITH_NEVER;

@@ -41,9 +41,7 @@ struct realms { /* a zeroed one is valid and empty */
 };
 
 void realms_deinit(struct realms *r);
-/* Rows of this table may belong to one. */
-bool realms_is_about(enum table_id table);
-/* Such a row changed. Returns when to come again. */
+/* A row of a table with FEEDS_REALMS has changed. Returns when to come again. */
 kith_time realms_touch(struct realms *r);
 
 /* Those of one bridge; `up` NULL: nobody is heard. Returns when to come again. */
