@@ -112,7 +112,7 @@ folders = [
     'peer', 'runtime', 'compose', 'bus/rule_file', 'oidc', 'metrics/analysis', # layer 6
     'daemon', 'sim', 'client', 'profiler', 'remote',                          # layer 7
     'http', 'api/dns', 'connection', 'runner', 'image', 'backup', 'diagnose', # layer 8
-    'api/consul', 'api/v1', 'api/ui', 'admin',                                # layer 9
+    'api/consul', 'api/v1', 'api/ui', 'deploy', 'admin',                      # layer 9
 ]
 foreach folder : folders
     if fs.exists('src' / folder / 'meson.build')

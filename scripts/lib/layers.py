@@ -17,7 +17,7 @@ LAYERS = {
     "peer": 6, "runtime": 6, "compose": 6, "bus/rule_file": 6, "oidc": 6, "metrics/analysis": 6,
     "daemon": 7, "sim": 7, "client": 7, "profiler": 7, "remote": 7,
     "http": 8, "api/dns": 8, "runner": 8, "image": 8, "backup": 8, "connection": 8, "diagnose": 8,
-    "api/consul": 9, "api/v1": 9, "api/ui": 9, "admin": 9,
+    "api/consul": 9, "api/v1": 9, "api/ui": 9, "deploy": 9, "admin": 9,
     "bus": 10, "earn/daemon": 10,
     "cmd": 11,
 }

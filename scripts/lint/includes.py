@@ -22,6 +22,7 @@ LIBRARIES = {
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
     "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium", "zstd"},
     "backup": {"jansson", "sodium"}, "remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
+    "deploy": {"sodium"},
     "bus": {"gnutls", "jansson", "sodium"}, "earn/daemon": {"jansson", "sodium"},
     "cmd": {"czmq", "zmq", "sodium", "gnutls", "lmdb", "libfyaml", "jansson", "systemd"},
 }

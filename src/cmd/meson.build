@@ -67,21 +67,13 @@ kith_files = files(
     'kith/deploy/compose.c',
     'kith/deploy/deploy.c',
     'kith/deploy/deploy_clone.c',
-    'kith/deploy/deploy_images.c',
-    'kith/deploy/deploy_wait.c',
     'kith/deploy/diff.c',
-    'kith/deploy/digests.c',
     'kith/deploy/docker_volumes.c',
-    'kith/deploy/files.c',
     'kith/deploy/flags.c',
     'kith/deploy/flags_report.c',
     'kith/deploy/import.c',
-    'kith/deploy/progress.c',
     'kith/deploy/push.c',
-    'kith/deploy/pushing.c',
     'kith/deploy/stacks.c',
-    'kith/deploy/upload.c',
-    'kith/deploy/wait.c',
     'kith/exec.c',
     'kith/groups.c',
     'kith/hand_over.c',
@@ -113,10 +105,8 @@ kith_files = files(
     'kith/observe/profile.c',
     'kith/observe/report.c',
     'kith/observe/status.c',
-    'kith/one_off.c',
     'kith/pages.c',
     'kith/ports.c',
-    'kith/program.c',
     'kith/register.c',
     'kith/short_names.c',
     'kith/show.c',
@@ -136,7 +126,7 @@ kith_files = files(
     'kith/verbs_trust.c',
     'kith/verbs_volume.c',
 )
-kith_deps = [kith_admin_dep, kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_image_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
+kith_deps = [kith_admin_dep, kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_deploy_dep, kith_image_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
 programs += {'kith': {

@@ -7,6 +7,7 @@ kith_connection = static_library(
         'older_daemon.c',
         'operator_dir.c',
         'request.c',
+        'wait.c',
     ),
     include_directories: kith_inc,
     implicit_include_directories: false,

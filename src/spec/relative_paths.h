@@ -7,7 +7,7 @@
  */
 #include "spec/service_file.h"
 
-/* Replaces such programs in the specifications, and the local paths of mounts (cmd/kith/deploy/upload.h). `path` is the
+/* Replaces such programs in the specifications, and the local paths of mounts (deploy/upload.h). `path` is the
  * service file's; "-": the current directory. New lists and strings are in mem. */
 void beside_resolve(struct service_file *file, const char *path, struct arena *mem);
 

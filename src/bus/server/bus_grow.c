@@ -16,7 +16,7 @@
 #include "base/subject.h"
 #include "bus/rules/daemon/bus_rule.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/wait.h"
+#include "connection/wait.h"
 #include "control/bus/bus_service.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/spec_diff.h"
@@ -319,7 +319,8 @@ static int convert(struct kith *k)
     struct apply request = {.id = bus_fresh_id(), .specs = &spec, .specs_n = 1};
 
     if (ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
-        status = wait_for_services(k, &(struct wait){.names = &name, .names_n = 1, .version = true},
+        status = wait_for_services(&k->conn,
+                                   &(struct wait){.names = &name, .names_n = 1, .version = true},
                                    clock_now_us() + GROW_START_MS * KITH_MS);
     arena_deinit(&mem);
     return status;
@@ -351,7 +352,7 @@ static int change_helpers(struct kith *k, enum command_kind kind)
             continue;
         kith_tell("%s %s", kind == COMMAND_KIND_STOP ? "stopping" : "starting", names[i]);
         if (ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
-            status = wait_for_command(k, &request.id, clock_now_us() + GROW_WAIT_US);
+            status = wait_for_command(&k->conn, &request.id, clock_now_us() + GROW_WAIT_US);
     }
     return status;
 }

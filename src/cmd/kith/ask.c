@@ -126,3 +126,12 @@ int ask_and_show(struct kith *k, enum wire_kind kind, const void *request, enum 
     view_answer(&k->out, expected, answer, kith_style(k, shape));
     return kith_print(k);
 }
+
+int wait_refuse_converged(const struct kith *k)
+{
+    const char *wait = k->args.text[FLAG_WAIT];
+
+    return wait && strcmp(wait, "converged") == 0
+               ? kith_usage(k, "`--wait converged` is not supported here: use --wait alone")
+               : KITH_DONE;
+}

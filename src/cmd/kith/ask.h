@@ -17,6 +17,9 @@ const char *ask_named_context(const struct kith *k);
 /* Parses --ack and --wait converged. Returns an exit status. */
 int ask_ack(const struct kith *k, struct ack *ret);
 
+/* A usage error for `--wait converged`, in a command that cannot wait until all hosts know its change. */
+int wait_refuse_converged(const struct kith *k);
+
 /* Makes a request, and prints the response. */
 int ask_and_show(struct kith *k, enum wire_kind kind, const void *request, enum wire_kind expected,
                  enum view_shape shape);

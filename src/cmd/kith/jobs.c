@@ -1,11 +1,11 @@
 /* The verbs about jobs: jobs and run. */
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "cmd/kith/deploy/upload.h"
 #include "cmd/kith/exec.h"
 #include "cmd/kith/observe/log_feed.h"
 #include "cmd/kith/observe/logs.h"
-#include "cmd/kith/one_off.h"
+#include "deploy/one_off.h"
+#include "deploy/upload.h"
 #include "view/job_fields.h"
 #include "view/view_logs.h"
 
@@ -178,7 +178,7 @@ static int apply(struct kith *k, struct arena *mem, struct bytes *ret_service)
     int status = files_read(k, &file, mem, ": nothing was applied");
 
     if (status == KITH_DONE)
-        status = upload_finish(k);
+        status = upload_finish(&k->uploads, &k->conn);
     if (status)
         return status;
     if (file.count != 1)
@@ -209,7 +209,8 @@ int kith_run(struct kith *k)
     struct run r = {.service = bytes_str(kith_word(k, 0))};
     struct arena mem = {0};
     bool one_off = kith_word(k, 1) != NULL;
-    int status = one_off                    ? one_off_create(k, &mem, &r.service)
+    int status = one_off ? one_off_create(&k->conn, kith_word(k, 0), k->args.words + 1,
+                                          (size_t)k->args.words_n - 1, &mem, &r.service)
                  : is_name(kith_word(k, 0)) ? KITH_DONE
                                             : apply(k, &mem, &r.service);
     bool created = one_off && status == KITH_DONE;
@@ -225,7 +226,7 @@ int kith_run(struct kith *k)
             status = follow(k, &r);
     }
     if (created)
-        one_off_remove(k, r.service);
+        one_off_remove(&k->conn, r.service);
     log_feed_deinit(&r.output);
     arena_deinit(&mem);
     return status;

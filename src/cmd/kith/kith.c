@@ -5,7 +5,6 @@
 
 #include "cmd/kith/aliases.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/upload.h"
 #include "cmd/kith/help.h"
 #include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
@@ -116,7 +115,7 @@ int main(int argc, char **argv)
     contexts_deinit(&k.context);
     buf_deinit(&why);
     buf_deinit(&k.out);
-    upload_forget(&k);
+    upload_set_deinit(&k.uploads);
     arena_deinit(&k.mem);
     return status;
 }

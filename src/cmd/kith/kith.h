@@ -10,9 +10,9 @@
 #include "base/arena.h"
 #include "cmd/kith/args.h"
 #include "connection/connection.h"
+#include "deploy/upload.h"
 
 struct identity_told;
-struct upload;
 
 struct kith {
     const struct verb *verb;
@@ -20,9 +20,9 @@ struct kith {
     char **argv; /* as main() has it */
     struct connection conn;
     struct kith_context context; /* its name is NULL if there is none */
-    struct upload *uploads;      /* cmd/kith/deploy/upload.h */
-    struct buf out;              /* what kith_print() writes */
-    struct arena mem;            /* of answers; a loop resets it between requests */
+    struct upload_set uploads;
+    struct buf out;   /* what kith_print() writes */
+    struct arena mem; /* of answers; a loop resets it between requests */
 };
 
 struct verb {

@@ -122,7 +122,7 @@ static void loop(zsock_t *pipe, void *arg)
     zsock_destroy((zsock_t **)&s->router);
 }
 
-static void raise_curtain(struct stage *s)
+void stage_start(struct stage *s)
 {
     for (unsigned i = 0; i < s->asked_n; i++)
         buf_deinit(&s->asked[i].payload);
@@ -135,12 +135,17 @@ static void raise_curtain(struct stage *s)
     s->actor = zactor_new(loop, s);
 }
 
+void stage_stop(struct stage *s)
+{
+    zactor_destroy((zactor_t **)&s->actor);
+}
+
 int stage_kith(struct stage *s, const char *args)
 {
     char line[1024];
     int c;
 
-    raise_curtain(s);
+    stage_start(s);
     snprintf(line, sizeof(line), "%s -a %s %s 2>&1", getenv("KITH_PROGRAM"), s->socket, args);
     FILE *pipe = popen(line, "r");
 
@@ -149,7 +154,7 @@ int stage_kith(struct stage *s, const char *args)
         buf_byte(&s->out, (uint8_t)c);
     int status = pclose(pipe);
 
-    zactor_destroy((zactor_t **)&s->actor);
+    stage_stop(s);
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 

@@ -40,6 +40,10 @@ void stage_say(struct stage *s, enum wire_kind to, enum wire_kind kind, const vo
 /* After the line that was added last the daemon ends. */
 void stage_leave(struct stage *s);
 
+/* Serves requests in a thread, for a client in this process. `asked` may be read after stage_stop(). */
+void stage_start(struct stage *s);
+void stage_stop(struct stage *s);
+
 /* Runs `kith ARGS` (as the shell reads them) against it; returns its exit status. */
 int stage_kith(struct stage *s, const char *args);
 

@@ -3,9 +3,9 @@
 #include "base/volume_names.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/stacks.h"
-#include "cmd/kith/deploy/upload.h"
-#include "cmd/kith/deploy/wait.h"
-#include "cmd/kith/program.h"
+#include "connection/wait.h"
+#include "deploy/local_program.h"
+#include "deploy/upload.h"
 
 #include <limits.h>
 #include <string.h>
@@ -163,9 +163,9 @@ static int import(struct kith *k, const char *source, struct change_volume reque
             " exists, and an import never overwrites one: `kith volume rm` removes it",
             BYTES_ARG(request.name));
     if (status == KITH_DONE)
-        status = upload_import(k, source, request.stack, &request.seed);
+        status = upload_import(&k->uploads, source, request.stack, &request.seed);
     if (status == KITH_DONE)
-        status = upload_finish(k);
+        status = upload_finish(&k->uploads, &k->conn);
     return status == KITH_DONE ? volume_create(k, request) : status;
 }
 
@@ -246,8 +246,9 @@ static int await_services(struct kith *k, struct bytes name)
     struct arena kept = k->mem; /* waiting resets k->mem */
 
     k->mem = (struct arena){0};
-    status = wait_for_services(k, &(struct wait){.names = v->services, .names_n = v->services_n},
-                               ask_now() + ask_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS);
+    status =
+        wait_for_services(&k->conn, &(struct wait){.names = v->services, .names_n = v->services_n},
+                          ask_now() + ask_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS);
     arena_deinit(&k->mem);
     k->mem = kept;
     return status;

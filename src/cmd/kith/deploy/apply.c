@@ -2,14 +2,22 @@
 #include "bus/rpc/function_book.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/batch.h"
-#include "cmd/kith/deploy/digests.h"
 #include "cmd/kith/deploy/files.h"
-#include "cmd/kith/deploy/upload.h"
-#include "cmd/kith/deploy/wait.h"
 #include "cmd/kith/object.h"
+#include "connection/wait.h"
+#include "deploy/digests.h"
+#include "deploy/preview.h"
+#include "deploy/upload.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *then)
+{
+    int status = service_files_read(ret, k->args.words, (size_t)k->args.words_n, mem, then);
+
+    return status == KITH_DONE ? upload_service_file(&k->uploads, ret, mem) : status;
+}
 
 int kith_validate(struct kith *k)
 {
@@ -45,59 +53,15 @@ static int wait_for(struct kith *k, const struct service_file *file, kith_time d
 
     for (uint32_t i = 0; i < file->count; i++)
         names[i] = file->specs[i].name;
-    int status = wait_for_services(k, &wait, deadline_us);
+    int status = wait_for_services(&k->conn, &wait, deadline_us);
 
     arena_deinit(&mem);
     return status;
 }
 
-/* ---- what no host can take ---- */
-
-#define FORETOLD_MAX     64 /* instances: a peer has something else to do, too */
-#define FORETOLD_WAIT_MS 1000
-
-static bool is_small(const struct service_file *file)
-{
-    uint64_t instances = 0;
-
-    for (uint32_t i = 0; i < file->count; i++)
-        instances += file->specs[i].every_host ? 1 : file->specs[i].count;
-    return instances <= FORETOLD_MAX;
-}
-
-/* "NAME/SLOT: why", as `kith what-if --apply` has it of an instance that would have no host. Empty: another line. */
-static struct bytes why_nowhere(struct bytes line, struct bytes name)
-{
-    const char *colon = memchr(line.data, ':', line.len);
-    size_t head = colon ? (size_t)(colon - (const char *)line.data) : 0;
-
-    if (head < name.len + 2 || memcmp(line.data, name.data, name.len) != 0 ||
-        line.data[name.len] != '/' || memchr(line.data, ' ', head) || line.len < head + 2)
-        return (struct bytes){0};
-    return bytes_of(line.data + head + 2, line.len - head - 2);
-}
-
-/* For each service of the file why an instance of it would have no host as things are, in *mem; empty: all would. */
-static struct bytes *foretell(struct kith *k, const struct service_file *file, struct arena *mem)
-{
-    struct get_what_if request = {.specs = file->specs, .specs_n = file->count};
-    struct bytes *ret = arena_array(mem, file->count, sizeof(*ret));
-
-    if (!is_small(file))
-        return ret;
-    struct ask told = ask_once(k, WIRE_GET_WHAT_IF, &request, FORETOLD_WAIT_MS);
-    const struct why *why = told.answer;
-
-    if (told.result != KITH_CLIENT_OK || told.kind != WIRE_WHY)
-        return ret; /* what is wrong is said when it is applied */
-    for (uint32_t i = 0; i < file->count; i++) {
-        for (uint32_t n = 0; n < why->lines_n && !ret[i].len; n++)
-            ret[i] = arena_bytes(mem, why_nowhere(why->lines[n], file->specs[i].name));
-    }
-    return ret;
-}
-
 /* ---- functions ---- */
+
+#define SERVICE_MS 1000 /* for the running version of a service */
 
 static const struct function_spec *function_of(const struct function_spec *all, uint32_t n,
                                                struct bytes name)
@@ -140,7 +104,7 @@ static int check_functions(struct kith *k, const struct service_file *file)
         if (!next->functions_n)
             continue;
         struct ask told = ask_once(k, WIRE_GET_SERVICES,
-                                   &(struct get_services){.service = next->name}, FORETOLD_WAIT_MS);
+                                   &(struct get_services){.service = next->name}, SERVICE_MS);
         const struct services *all =
             told.result == KITH_CLIENT_OK && told.kind == WIRE_SERVICES ? told.answer : NULL;
         const struct service_spec *old = all && all->services_n ? all->services[0].spec : NULL;
@@ -165,11 +129,11 @@ static int apply(struct kith *k, const struct service_file *file, kith_time dead
     if (status == KITH_DONE)
         status = check_functions(k, file);
     if (status == KITH_DONE)
-        status = upload_finish(k);
+        status = upload_finish(&k->uploads, &k->conn);
 
     if (status == KITH_DONE &&
         !args_has(&k->args, FLAG_WAIT)) /* else it is told while that is waited for */
-        nowhere = foretell(k, file, &mem);
+        nowhere = preview_unschedulable(&k->conn, file, &mem);
     if (status == KITH_DONE && batch_has_terms(k))
         status = batch_submit_one(
             k, (struct batch_step){.specs = file->specs, .specs_n = file->count}, &request.id);
@@ -197,7 +161,7 @@ int kith_apply(struct kith *k)
     int status = files_read(k, &file, &mem, ": nothing was applied");
 
     if (status == KITH_DONE) {
-        digests_pin(k, &file, &mem);
+        digests_pin(&k->conn, &file, args_has(&k->args, FLAG_PULL), &mem);
         status = apply(k, &file, deadline_us);
     }
     arena_deinit(&mem);

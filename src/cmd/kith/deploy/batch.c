@@ -3,99 +3,14 @@
 
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "cmd/kith/deploy/upload.h"
-#include "cmd/kith/deploy/wait.h"
+#include "connection/wait.h"
+#include "deploy/upload.h"
 #include "spec/batch_file.h"
 #include "spec/relative_paths.h"
 
 #include <string.h>
 
-#define LOOK_MS          2000
 #define BATCH_TIMEOUT_MS 3660000 /* somewhat more than a batch has, unless it says otherwise */
-
-/* ---- waiting ---- */
-
-/* The batch as the peer knows it now, until the next look; NULL: it does not say. *ret_status is set if it never
- * will. */
-static const struct command_info *look(struct kith *k, const struct ulid *id, int *ret_status)
-{
-    struct ask a = ask_once(k, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id}, LOOK_MS);
-    const struct commands *all = a.answer;
-    const struct failed *failed =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
-
-    if (failed && failed->code == FAIL_CODE_NOT_ALLOWED)
-        *ret_status =
-            kith_failed("the command was accepted as %s, but cannot be followed: " BYTES_FMT,
-                        ulid_text(id).s, BYTES_ARG(failed->text));
-    if (a.result == KITH_CLIENT_UNREACHABLE)
-        ask_hang_up(k);
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_COMMANDS && all->commands_n ? all->commands
-                                                                                    : NULL;
-}
-
-static int not_in_time(const struct ulid *id)
-{
-    return kith_failed_with(
-        "wait_timeout", "timed out, but the command continues: `kith commands %s` shows its state",
-        ulid_text(id).s);
-}
-
-/* Says of each step what has become of it since the last look. */
-static void tell_news(const struct command_info *batch, uint8_t *told)
-{
-    for (uint32_t i = 0; i < batch->steps_n; i++) {
-        const struct command_part *step = &batch->steps[i];
-
-        if (step->state != told[i])
-            kith_tell("%s: " BYTES_FMT "%s" BYTES_FMT, command_state_name(step->state),
-                      BYTES_ARG(step->name), step->name.len ? ": " : "", BYTES_ARG(step->why));
-        told[i] = (uint8_t)step->state;
-    }
-}
-
-static int wait_for_batch(struct kith *k, const struct ulid *id, kith_time deadline_us)
-{
-    uint8_t told[COMMAND_INFO_STEPS_MAX_ITEMS] = {0};
-    int status = KITH_DONE;
-
-    for (; !status && ask_now() < deadline_us; ask_pause()) {
-        arena_reset(&k->mem);
-        const struct command_info *batch = look(k, id, &status);
-
-        if (batch)
-            tell_news(batch, told);
-        if (!batch || batch->state < COMMAND_STATE_DONE)
-            continue;
-        for (uint32_t i = 0; batch->state > COMMAND_STATE_DONE && i < batch->history_n; i++) {
-            if (batch->history[i].state == batch->state)
-                return kith_failed(BYTES_FMT, BYTES_ARG(batch->history[i].why));
-        }
-        kith_tell("all changes are in effect");
-        return KITH_DONE;
-    }
-    return status ? status : not_in_time(id);
-}
-
-static int wait_for_begin(struct kith *k, const struct ulid *id, kith_time deadline_us)
-{
-    int status = KITH_DONE;
-
-    for (; !status && ask_now() < deadline_us; ask_pause()) {
-        const struct command_info *batch = look(k, id, &status);
-        const struct command_part *step = batch && batch->steps_n ? batch->steps : NULL;
-
-        if (!step || step->state == COMMAND_STATE_PROPOSED)
-            continue;
-        if (step->state > COMMAND_STATE_DONE)
-            return kith_failed(BYTES_FMT, BYTES_ARG(step->why));
-        view_answer(&k->out, WIRE_CHANGED,
-                    &(struct changed){.command = step->id, .text = step->why},
-                    kith_style(k, VIEW_ONE));
-        return kith_print(k);
-    }
-    return status ? status : not_in_time(id);
-}
 
 /* ---- one command ---- */
 
@@ -149,9 +64,14 @@ int batch_submit_one(struct kith *k, struct batch_step step, const struct ulid *
         return status;
     if (step.depends_n && !args_has(&k->args, FLAG_WAIT))
         return ask_and_show(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, VIEW_ONE);
-    return ask(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, &status)
-               ? wait_for_begin(k, id, deadline_us)
-               : status;
+    struct changed result;
+
+    if (!ask(k, WIRE_SUBMIT_BATCH, &batch, WIRE_CHANGED, &status))
+        return status;
+    if (wait_for_first_step(&k->conn, id, deadline_us, &result))
+        return KITH_FAILED;
+    view_answer(&k->out, WIRE_CHANGED, &result, kith_style(k, VIEW_ONE));
+    return kith_print(k);
 }
 
 /* ---- a file ---- */
@@ -165,13 +85,13 @@ static int read_services(struct kith *k, struct batch_step *step, struct bytes n
     int status = KITH_DONE;
 
     if (name.len)
-        status = files_read_one(
+        status = service_files_read_one(
             &file, arena_printf(mem, "%.*s" BYTES_FMT, folder, beside, BYTES_ARG(name)), mem,
             ": nothing was done");
     else
         beside_resolve(&file, beside, mem);
     if (status == KITH_DONE)
-        status = upload_service_file(k, &file, mem);
+        status = upload_service_file(&k->uploads, &file, mem);
     step->specs = file.specs;
     step->specs_n = file.count;
     return status;
@@ -193,12 +113,12 @@ int kith_batch(struct kith *k)
     if (status == KITH_DONE)
         status = ask_ack(k, &file.batch.ack);
     if (status == KITH_DONE)
-        status = upload_finish(k);
+        status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
         status = ask_and_show(k, WIRE_SUBMIT_BATCH, &file.batch, WIRE_CHANGED, VIEW_ONE);
     if (status == KITH_DONE && args_has(&k->args, FLAG_WAIT) &&
         file.batch.ack.kind != ACK_KIND_CONVERGED)
-        status = wait_for_batch(k, &file.batch.id, deadline_us);
+        status = wait_for_batch(&k->conn, &file.batch.id, deadline_us);
     arena_deinit(&mem);
     return status;
 }

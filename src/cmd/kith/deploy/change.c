@@ -1,7 +1,8 @@
 /* The verbs that change one service. */
+#include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/batch.h"
-#include "cmd/kith/deploy/wait.h"
 #include "cmd/kith/hosts/halt.h"
+#include "connection/wait.h"
 #include "spec/units.h"
 
 #include <stdlib.h>
@@ -45,7 +46,7 @@ static int change(struct kith *k, struct change request)
                         .version = request.kind == COMMAND_KIND_ROLLBACK,
                         .removed = request.kind == COMMAND_KIND_RM};
 
-    status = wait_for_services(k, &wait, deadline_us);
+    status = wait_for_services(&k->conn, &wait, deadline_us);
     if (status == KITH_DONE)
         kith_tell("completed");
     return status;
@@ -111,7 +112,7 @@ static int change_all(struct kith *k, struct change request)
     }
     if (!args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED || !wait.names_n)
         return worst;
-    int status = wait_for_services(k, &wait, deadline_us);
+    int status = wait_for_services(&k->conn, &wait, deadline_us);
 
     if (status == KITH_DONE)
         kith_tell("completed");
@@ -126,11 +127,11 @@ static int ask_change(struct kith *k, struct change request)
 
     if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)
         return status;
-    status = wait_for_command(k, &request.id, deadline_us);
+    status = wait_for_command(&k->conn, &request.id, deadline_us);
     if (status == KITH_DONE)
         kith_tell("completed");
     else if (request.kind == COMMAND_KIND_DRAIN)
-        wait_name_instances(k, request.node);
+        wait_name_instances(&k->conn, request.node);
     return status;
 }
 

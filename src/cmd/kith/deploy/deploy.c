@@ -1,20 +1,23 @@
 /* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait. */
 #include "cmd/kith/ask.h"
+#include "cmd/kith/data/volumes.h"
 #include "cmd/kith/deploy/compose.h"
 #include "cmd/kith/deploy/deploy_clone.h"
-#include "cmd/kith/deploy/deploy_images.h"
-#include "cmd/kith/deploy/deploy_wait.h"
-#include "cmd/kith/deploy/digests.h"
 #include "cmd/kith/deploy/docker_volumes.h"
 #include "cmd/kith/deploy/stacks.h"
-#include "cmd/kith/deploy/upload.h"
 #include "cmd/kith/object.h"
+#include "cmd/kith/observe/logs.h"
 #include "compose/deployment.h"
 #include "compose/origin.h"
+#include "deploy/deploy_images.h"
+#include "deploy/deploy_wait.h"
+#include "deploy/digests.h"
+#include "deploy/upload.h"
 #include "wire/ingress_names.h"
 #include "wire/text.h"
 
 #define NOT_DEPLOYED "nothing was deployed"
+#define LOG_LINES    20 /* of a service that has failed */
 
 struct deploying {
     struct arena mem; /* k->mem is reset between requests */
@@ -41,20 +44,20 @@ static int load(struct kith *k, struct deploying *d)
                                                               : BUILDING_BY_POLICY;
     if (compose_load(&d->project, &d->c, &options))
         (void)compose_translate(&d->services, &d->c, &d->project, &d->options);
-    return compose_report(&d->c, NOT_DEPLOYED);
+    return local_project_report(&d->c, NOT_DEPLOYED);
 }
 
 static int pack_local_files(struct kith *k, const struct deploying *d)
 {
     for (const struct local_mount *m = d->services.local; m; m = m->next) {
-        if (upload_mount(k, m->mount, m->path, m->owner))
+        if (upload_mount(&k->uploads, m->mount, m->path, m->owner))
             return KITH_FAILED;
     }
     for (uint32_t i = 0; i < k->args.list_n[FLAG_SYNC]; i++) {
-        if (upload_mark_sync(k, k->args.list[FLAG_SYNC][i]))
+        if (upload_mark_sync(&k->uploads, k->args.list[FLAG_SYNC][i]))
             return KITH_FAILED;
     }
-    upload_keep_seeds(k);
+    upload_keep_seeds(&k->uploads, &k->conn);
     return KITH_DONE;
 }
 
@@ -68,22 +71,23 @@ static int prepare(struct kith *k, struct deploying *d)
 
     if (!found)
         return status;
-    struct compose_resolver resolver = {.run = digests_resolve,
-                                        .arg = &(struct digests_for){k, bytes_str(d->project.name)},
-                                        .deployed = found->stacks_n ? found->stacks : NULL,
-                                        .pushed = d->images.pushed,
-                                        .now_ms = ask_wall_ms(),
-                                        .pull = args_has(&k->args, FLAG_PULL)};
+    struct compose_resolver resolver = {
+        .run = digests_resolve,
+        .arg = &(struct digests_for){&k->conn, bytes_str(d->project.name)},
+        .deployed = found->stacks_n ? found->stacks : NULL,
+        .pushed = d->images.pushed,
+        .now_ms = clock_wall_us() / KITH_MS,
+        .pull = args_has(&k->args, FLAG_PULL)};
 
     (void)compose_resolve(&d->services, &d->c, &d->project, &d->options, &resolver);
-    if (compose_report(&d->c, NOT_DEPLOYED) || pack_local_files(k, d))
+    if (local_project_report(&d->c, NOT_DEPLOYED) || pack_local_files(k, d))
         return KITH_FAILED;
     (void)compose_deployment(&d->request, &d->c, &d->project, &d->services, &d->options);
     deployment->origin = wire_text_make(&d->mem, bytes_str(compose_origin(&d->project, &d->mem)),
                                         DEPLOYMENT_ORIGIN_MAX);
     deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
     deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
-    return compose_report(&d->c, NOT_DEPLOYED);
+    return local_project_report(&d->c, NOT_DEPLOYED);
 }
 
 static bool changes_reservations(const struct plan_step *step)
@@ -134,6 +138,16 @@ static void tell_ingress_names(const struct service_spec *specs, uint32_t n)
     }
 }
 
+static int sync_volume(void *k, struct bytes volume, struct bytes digest)
+{
+    return volume_sync(k, volume, digest);
+}
+
+static void show_output(void *k, const struct ulid *instance, struct bytes label)
+{
+    logs_tell_last(k, instance, label, LOG_LINES);
+}
+
 static int commit(struct kith *k, struct deploying *d)
 {
     struct apply request = {.id = ask_fresh_id(),
@@ -143,18 +157,25 @@ static int commit(struct kith *k, struct deploying *d)
     int status = ask_ack(k, &request.ack);
 
     if (status == KITH_DONE)
-        status = deploy_images_push(k, &d->images);
+        status = deploy_images_push(&k->conn, &d->images);
     if (status == KITH_DONE)
-        status = upload_finish(k);
+        status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
-        status = upload_sync(k);
+        status = upload_sync(&k->uploads, sync_volume, k);
     d->images.work.interrupted = NULL; /* from here on, the deploy goes on without this process */
     if (status || !ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_tell("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
-    status = deploy_wait(k, d->request.deployment.stack, request.specs, request.specs_n);
+    const struct stack_info *stack =
+        deploy_wait(&k->conn, &(struct deploy_watch){d->request.deployment.stack, request.specs,
+                                                     request.specs_n, show_output, k});
+
+    if (!stack)
+        return KITH_FAILED;
+    stacks_show_services(k, stack);
+    status = kith_print(k);
     if (status == KITH_DONE)
         tell_ingress_names(request.specs, request.specs_n);
     return status;
@@ -162,11 +183,14 @@ static int commit(struct kith *k, struct deploying *d)
 
 int kith_deploy(struct kith *k)
 {
-    struct deploying d = {.c.mem = &d.mem};
+    struct deploying d = {.c.mem = &d.mem,
+                          .images = {.builder = k->args.text[FLAG_BUILDER],
+                                     .dry_run = args_has(&k->args, FLAG_DRY_RUN)}};
     int status = load(k, &d);
 
+    k->uploads.can_sync = true;
     if (status == KITH_DONE)
-        status = deploy_images_build(k, &d.images, bytes_str(d.project.name), &d.services);
+        status = deploy_images_build(&k->conn, &d.images, bytes_str(d.project.name), &d.services);
     if (status == KITH_DONE)
         status = prepare(k, &d);
     if (status == KITH_DONE)

@@ -83,11 +83,11 @@ static int import_stack(struct kith *k, const struct compose_options *options)
     if (compose_load(&project, &c, options) &&
         compose_translate(&services, &c, &project, &translation))
         (void)compose_resolve(&services, &c, &project, &translation,
-                              &(struct compose_resolver){.run = compose_inspect, .arg = k});
+                              &(struct compose_resolver){.run = local_project_inspect});
     const struct tree *tasks =
         c.errors_n ? NULL : compose_unseal(&services, &c, options->working_directory);
 
-    if (compose_report(&c, NOT_IMPORTED))
+    if (local_project_report(&c, NOT_IMPORTED))
         return KITH_FAILED;
     write_note(
         k,
@@ -114,7 +114,7 @@ static int import_flat(struct kith *k, const struct compose_options *options)
 
         (void)compose_flatten(&services, &c, &project, images, images_n);
     }
-    if (compose_report(&c, NOT_IMPORTED))
+    if (local_project_report(&c, NOT_IMPORTED))
         return KITH_FAILED;
     write_note(
         k, arena_printf(&k->mem,

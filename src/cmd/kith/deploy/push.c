@@ -1,8 +1,8 @@
 /* `kith push`: send a local image to the cluster. */
 #include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/pushing.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
+#include "deploy/pushing.h"
 #include "wire/image_reference.h"
 
 static struct bytes text_flag(const struct kith *k, enum flag_id id)
@@ -53,11 +53,11 @@ static int push(struct kith *k, struct image_work *w)
     struct image_local image;
     struct bytes reference;
     uint64_t sent_bytes;
-    int status = pushing_builder(k, &builder);
+    int status = pushing_builder(k->args.text[FLAG_BUILDER], &builder);
 
     if (status != KITH_DONE)
         return status;
-    status = pushing_lookup(k, &request, &hosts, &w->mem);
+    status = pushing_lookup(&k->conn, &request, &hosts, &w->mem);
     if (status != KITH_DONE && !request.stack.len && !request.service.len)
         kith_tell(
             "This was a push for the whole cluster. For your own services, use -p STACK or --service SERVICE.");
@@ -70,7 +70,7 @@ static int push(struct kith *k, struct image_work *w)
     status = name_image(k, args_has(&k->args, FLAG_AS) ? k->args.text[FLAG_AS] : image.files.name,
                         &reference, &w->mem);
     if (status == KITH_DONE)
-        status = pushing_send(k, w, &image, reference, &sent_bytes);
+        status = pushing_send(&k->conn, w, &image, reference, &sent_bytes);
     if (status != KITH_DONE)
         return status;
     pushing_note_architectures(&hosts, source, image.files.description.architecture);

@@ -3,11 +3,11 @@
 
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/compose.h"
-#include "cmd/kith/deploy/wait.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/suggest.h"
 #include "cmd/kith/terminal.h"
 #include "compose/origin.h"
+#include "connection/wait.h"
 #include "view/stack_fields.h"
 #include "view/view_table.h"
 
@@ -148,8 +148,8 @@ static int take_down(struct kith *k, const struct stack_info *stack, struct aren
     for (uint32_t i = 0; i < stack->services_n; i++)
         names[i] = stack->services[i].service;
     if (stack->services_n && ask(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, &status))
-        status =
-            wait_for_services(k, &wait, ask_now() + ask_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
+        status = wait_for_services(&k->conn, &wait,
+                                   ask_now() + ask_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
     if (status == KITH_DONE)
         status = settle_volumes(k, stack);
     return status ? status : remove_stack(k, stack->name, args_has(&k->args, FLAG_VOLUMES));

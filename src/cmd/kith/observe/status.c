@@ -2,7 +2,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
-#include "cmd/kith/program.h"
+#include "deploy/local_program.h"
 #include "diagnose/cluster_checks.h"
 #include "diagnose/host_checks.h"
 

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_KITH_PROGRAM_H
-#define KITH_CMD_KITH_PROGRAM_H
+#ifndef KITH_DEPLOY_LOCAL_PROGRAM_H
+#define KITH_DEPLOY_LOCAL_PROGRAM_H
 /* Runs a local program, such as tar, and reads its standard output. Its standard error is that of `kith`. */
 #include "base/buf.h"
 

@@ -1,11 +1,11 @@
-#include "cmd/kith/deploy/files.h"
+#include "deploy/service_files.h"
 
 #include "base/mem.h"
-#include "cmd/kith/deploy/upload.h"
 #include "os/file.h"
 #include "spec/encoding.h"
 #include "spec/relative_paths.h"
 #include "spec/spec_load.h"
+#include "view/diagnostics.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -43,7 +43,7 @@ static int is_service_file(const struct dirent *entry)
            (strcmp(end, ".yaml") == 0 || strcmp(end, ".yml") == 0);
 }
 
-static int add_folder(struct files *f, const char *path)
+static int add_directory(struct files *f, const char *path)
 {
     struct dirent **entries;
     int n = scandir(path, &entries, is_service_file, alphasort);
@@ -72,7 +72,8 @@ static int read_text(struct buf *ret, const char *path)
     return r ? kith_failed("cannot read %s: %s", path, strerror(-r)) : KITH_DONE;
 }
 
-int files_read_one(struct service_file *ret, const char *path, struct arena *mem, const char *then)
+int service_files_read_one(struct service_file *ret, const char *path, struct arena *mem,
+                           const char *then)
 {
     struct buf text = {0}, report = {0};
     struct spec_errors errors;
@@ -153,29 +154,30 @@ static void look_at_zones(const struct service_file *file, struct arena *mem)
     }
 }
 
-int files_read(struct kith *k, struct service_file *ret, struct arena *mem, const char *then)
+int service_files_read(struct service_file *ret, const char *const *paths, size_t paths_n,
+                       struct arena *mem, const char *then)
 {
     struct files f = {.mem = mem};
     int status = KITH_DONE;
 
-    for (int i = 0; kith_word(k, i) && status == KITH_DONE; i++) {
-        const char *path = kith_word(k, i);
+    for (size_t i = 0; i < paths_n && status == KITH_DONE; i++) {
+        const char *path = paths[i];
         struct stat st;
 
         if (strcmp(path, "-") != 0 && stat(path, &st) == 0 && S_ISDIR(st.st_mode))
-            status = add_folder(&f, path);
+            status = add_directory(&f, path);
         else
             add(&f, path);
     }
     struct service_file *all = arena_array(mem, f.count, sizeof(*all));
 
     for (uint32_t i = 0; i < f.count && status == KITH_DONE; i++)
-        status = files_read_one(&all[i], f.paths[i], mem, then);
+        status = service_files_read_one(&all[i], f.paths[i], mem, then);
     if (status == KITH_DONE)
         status = join(&f, all, ret, then);
     if (status == KITH_DONE)
         look_at_zones(ret, mem);
-    return status == KITH_DONE ? upload_service_file(k, ret, mem) : status;
+    return status;
 }
 
 /* ---- other files ---- */

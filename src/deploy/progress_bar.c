@@ -1,6 +1,7 @@
-#include "cmd/kith/deploy/progress.h"
+#include "deploy/progress_bar.h"
 
-#include "cmd/kith/ask.h"
+#include "os/clock.h"
+#include "view/diagnostics.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +29,7 @@ void progress_show(struct progress *p, uint64_t bytes)
 {
     static const char full[] = "========================";
     int columns = count_columns(), width = (int)sizeof(full) - 1;
-    kith_time now_us = ask_now();
+    kith_time now_us = clock_now_us();
     double megabytes = (double)bytes / 1e6, total = (double)p->total_bytes / 1e6;
     struct buf line = {0};
 

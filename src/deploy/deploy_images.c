@@ -1,4 +1,4 @@
-#include "cmd/kith/deploy/deploy_images.h"
+#include "deploy/deploy_images.h"
 
 #include "compose/deployment.h"
 #include "wire/image_reference.h"
@@ -65,12 +65,12 @@ static bool build_one(struct deploy_images *d, const struct lookup *l,
     return true;
 }
 
-static int build_all(struct kith *k, struct deploy_images *d, const struct lookup *l,
+static int build_all(struct deploy_images *d, const struct lookup *l,
                      const struct compose_build *builds)
 {
     enum builder_kind wanted;
     struct image_builder builder;
-    int status = pushing_builder(k, &wanted);
+    int status = pushing_builder(d->builder, &wanted);
 
     if (status != KITH_DONE)
         return status;
@@ -87,14 +87,14 @@ static int build_all(struct kith *k, struct deploy_images *d, const struct looku
     return kith_failed("nothing was deployed");
 }
 
-int deploy_images_build(struct kith *k, struct deploy_images *d, struct bytes stack,
+int deploy_images_build(struct connection *conn, struct deploy_images *d, struct bytes stack,
                         const struct translated *services)
 {
     struct arena *mem = &d->work.mem;
     struct lookup l = {.request = {.names = compose_image_names(services, mem),
                                    .names_n = services->count,
                                    .stack = stack}};
-    int status = pushing_lookup(k, &l.request, &l.found, mem);
+    int status = pushing_lookup(conn, &l.request, &l.found, mem);
 
     if (status != KITH_DONE)
         return status;
@@ -103,19 +103,19 @@ int deploy_images_build(struct kith *k, struct deploy_images *d, struct bytes st
     d->pushed = arena_array(mem, services->count, sizeof(*d->pushed));
     for (uint32_t i = 0; i < l.found.images_n; i++)
         d->pushed[i] = l.found.images[i].facts;
-    if (services->builds && !args_has(&k->args, FLAG_DRY_RUN))
-        return build_all(k, d, &l, services->builds);
+    if (services->builds && !d->dry_run)
+        return build_all(d, &l, services->builds);
     for (const struct compose_build *b = services->builds; b; b = b->next)
         assume_last_build(d, &l, b);
     return KITH_DONE;
 }
 
-int deploy_images_push(struct kith *k, struct deploy_images *d)
+int deploy_images_push(struct connection *conn, struct deploy_images *d)
 {
     uint64_t sent_bytes;
 
     for (uint32_t i = 0; i < d->built_n; i++) {
-        if (pushing_send(k, &d->work, &d->built[i].image, d->built[i].reference, &sent_bytes) !=
+        if (pushing_send(conn, &d->work, &d->built[i].image, d->built[i].reference, &sent_bytes) !=
             KITH_DONE)
             return kith_failed("nothing was deployed");
     }

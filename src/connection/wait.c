@@ -1,6 +1,4 @@
-#include "cmd/kith/deploy/wait.h"
-
-#include "cmd/kith/ask.h"
+#include "connection/wait.h"
 
 #include <string.h>
 
@@ -8,10 +6,11 @@
 
 /* A peer of an earlier release does not know get_rollout, and is silent: what it says of the service is all there
  * is. */
-static bool look_as_before(struct kith *k, const struct wait *w, struct bytes name,
+static bool look_as_before(struct connection *conn, const struct wait *w, struct bytes name,
                            struct buf *line)
 {
-    struct ask a = ask_once(k, WIRE_GET_SERVICES, &(struct get_services){.service = name}, STEP_MS);
+    struct ask a =
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = name}, STEP_MS);
 
     if (a.result != KITH_CLIENT_OK || (a.kind != WIRE_SERVICES && a.kind != WIRE_FAILED))
         return false;
@@ -26,9 +25,9 @@ static bool look_as_before(struct kith *k, const struct wait *w, struct bytes na
 }
 
 /* Appends what is missing of one. KITH_FAILED: it will not come, which has been said. */
-static int look(struct kith *k, const struct wait *w, struct bytes name, struct buf *line)
+static int look(struct connection *conn, const struct wait *w, struct bytes name, struct buf *line)
 {
-    struct ask a = ask_once(k, WIRE_GET_ROLLOUT, &(struct get_rollout){name}, STEP_MS);
+    struct ask a = connection_try(conn, WIRE_GET_ROLLOUT, &(struct get_rollout){name}, STEP_MS);
     const char *comma = line->len ? ", " : "";
 
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_ROLLOUT) {
@@ -54,21 +53,21 @@ static int look(struct kith *k, const struct wait *w, struct bytes name, struct 
         if (f->code != FAIL_CODE_NOT_READY && f->code != FAIL_CODE_BUSY)
             return kith_failed(BYTES_FMT, BYTES_ARG(f->text));
         buf_printf(line, "%s" BYTES_FMT, comma, BYTES_ARG(f->text));
-    } else if (a.result != KITH_CLIENT_TIMEOUT || !look_as_before(k, w, name, line)) {
+    } else if (a.result != KITH_CLIENT_TIMEOUT || !look_as_before(conn, w, name, line)) {
         buf_printf(line, "%sthe host does not respond", comma);
     }
     if (a.result == KITH_CLIENT_UNREACHABLE)
-        ask_hang_up(k);
+        connection_close(conn);
     return KITH_DONE;
 }
 
-static int look_at_all(struct kith *k, const struct wait *w, struct buf *line)
+static int look_at_all(struct connection *conn, const struct wait *w, struct buf *line)
 {
     int status = KITH_DONE;
 
     for (uint32_t i = 0; i < w->names_n && status == KITH_DONE; i++) {
-        status = look(k, w, w->names[i], line);
-        arena_reset(&k->mem);
+        status = look(conn, w, w->names[i], line);
+        arena_reset(conn->mem);
     }
     return status;
 }
@@ -94,15 +93,15 @@ static bool says_the_same(const struct buf *a, const struct buf *b)
     return i == a->len && j == b->len;
 }
 
-int wait_for_services(struct kith *k, const struct wait *w, kith_time deadline_us)
+int wait_for_services(struct connection *conn, const struct wait *w, kith_time deadline_us)
 {
     struct buf line = {0}, last = {0};
-    int status = look_at_all(k, w, &line);
+    int status = look_at_all(conn, w, &line);
 
     while (status == KITH_DONE && line.len) {
         if (!says_the_same(&line, &last))
             kith_tell("waiting: %s", buf_cstr(&line));
-        if (ask_now() >= deadline_us) {
+        if (clock_now_us() >= deadline_us) {
             status = kith_failed_with("wait_timeout",
                                       "timed out waiting for %s; see `kith rollout` and `kith why`",
                                       buf_cstr(&line));
@@ -112,32 +111,24 @@ int wait_for_services(struct kith *k, const struct wait *w, kith_time deadline_u
         buf_append(&last, line.data, line.len);
         buf_reset(&line);
         ask_pause();
-        status = look_at_all(k, w, &line);
+        status = look_at_all(conn, w, &line);
     }
     buf_deinit(&line);
     buf_deinit(&last);
     return status;
 }
 
-int wait_refuse_converged(const struct kith *k)
-{
-    const char *wait = k->args.text[FLAG_WAIT];
-
-    return wait && strcmp(wait, "converged") == 0
-               ? kith_usage(k, "`--wait converged` is not supported here: use --wait alone")
-               : KITH_DONE;
-}
-
 /* Where it stands by the newest step of its history; PROPOSED when nobody can say. */
-static enum command_state command_stands(struct kith *k, const struct ulid *id, struct buf *why)
+static enum command_state command_stands(struct connection *conn, const struct ulid *id,
+                                         struct buf *why)
 {
-    struct ask a =
-        ask_once(k, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id, .limit = 1}, STEP_MS);
+    struct ask a = connection_try(conn, WIRE_GET_COMMANDS,
+                                  &(struct get_commands){.id = *id, .limit = 1}, STEP_MS);
     const struct commands *all = a.answer;
 
     buf_reset(why);
     if (a.result == KITH_CLIENT_UNREACHABLE)
-        ask_hang_up(k);
+        connection_close(conn);
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
         ((const struct failed *)a.answer)->code == FAIL_CODE_NOT_ALLOWED) {
         buf_printf(why, "the command %s was accepted, but --wait cannot follow it: " BYTES_FMT,
@@ -154,17 +145,17 @@ static enum command_state command_stands(struct kith *k, const struct ulid *id, 
     return c->state;
 }
 
-int wait_for_command(struct kith *k, const struct ulid *id, kith_time deadline_us)
+int wait_for_command(struct connection *conn, const struct ulid *id, kith_time deadline_us)
 {
     struct buf why = {0};
-    enum command_state state = command_stands(k, id, &why);
+    enum command_state state = command_stands(conn, id, &why);
 
     if (state < COMMAND_STATE_DONE)
         kith_tell("waiting for the command to complete");
-    while (state < COMMAND_STATE_DONE && ask_now() < deadline_us) {
-        arena_reset(&k->mem);
+    while (state < COMMAND_STATE_DONE && clock_now_us() < deadline_us) {
+        arena_reset(conn->mem);
         ask_pause();
-        state = command_stands(k, id, &why);
+        state = command_stands(conn, id, &why);
     }
     int status = KITH_DONE;
 
@@ -180,9 +171,9 @@ int wait_for_command(struct kith *k, const struct ulid *id, kith_time deadline_u
     return status;
 }
 
-void wait_name_instances(struct kith *k, struct bytes host)
+void wait_name_instances(struct connection *conn, struct bytes host)
 {
-    struct ask a = ask_once(k, WIRE_GET_INSTANCES, &(struct get_instances){0}, STEP_MS);
+    struct ask a = connection_try(conn, WIRE_GET_INSTANCES, &(struct get_instances){0}, STEP_MS);
     const struct instances *all = a.answer;
 
     if (a.result != KITH_CLIENT_OK || a.kind != WIRE_INSTANCES)
@@ -195,4 +186,86 @@ void wait_name_instances(struct kith *k, struct bytes host)
             kith_tell(BYTES_FMT " still runs on " BYTES_FMT ", as %s", BYTES_ARG(i->service),
                       BYTES_ARG(i->node_name), ulid_text(&i->id).s);
     }
+}
+
+/* The state of the batch, in conn->mem. NULL: it is unknown for now, or permanently if *ret_status is set. */
+static const struct command_info *poll_batch(struct connection *conn, const struct ulid *id,
+                                             int *ret_status)
+{
+    struct ask a =
+        connection_try(conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id}, STEP_MS);
+    const struct commands *all = a.answer;
+    const struct failed *failed =
+        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
+
+    if (failed && failed->code == FAIL_CODE_NOT_ALLOWED)
+        *ret_status =
+            kith_failed("the command was accepted as %s, but cannot be followed: " BYTES_FMT,
+                        ulid_text(id).s, BYTES_ARG(failed->text));
+    if (a.result == KITH_CLIENT_UNREACHABLE)
+        connection_close(conn);
+    return a.result == KITH_CLIENT_OK && a.kind == WIRE_COMMANDS && all->commands_n ? all->commands
+                                                                                    : NULL;
+}
+
+static int not_in_time(const struct ulid *id)
+{
+    return kith_failed_with(
+        "wait_timeout", "timed out, but the command continues: `kith commands %s` shows its state",
+        ulid_text(id).s);
+}
+
+/* Prints each step whose state has changed since the last poll. */
+static void tell_news(const struct command_info *batch, uint8_t *told)
+{
+    for (uint32_t i = 0; i < batch->steps_n; i++) {
+        const struct command_part *step = &batch->steps[i];
+
+        if (step->state != told[i])
+            kith_tell("%s: " BYTES_FMT "%s" BYTES_FMT, command_state_name(step->state),
+                      BYTES_ARG(step->name), step->name.len ? ": " : "", BYTES_ARG(step->why));
+        told[i] = (uint8_t)step->state;
+    }
+}
+
+int wait_for_batch(struct connection *conn, const struct ulid *id, kith_time deadline_us)
+{
+    uint8_t told[COMMAND_INFO_STEPS_MAX_ITEMS] = {0};
+    int status = KITH_DONE;
+
+    for (; !status && clock_now_us() < deadline_us; ask_pause()) {
+        arena_reset(conn->mem);
+        const struct command_info *batch = poll_batch(conn, id, &status);
+
+        if (batch)
+            tell_news(batch, told);
+        if (!batch || batch->state < COMMAND_STATE_DONE)
+            continue;
+        for (uint32_t i = 0; batch->state > COMMAND_STATE_DONE && i < batch->history_n; i++) {
+            if (batch->history[i].state == batch->state)
+                return kith_failed(BYTES_FMT, BYTES_ARG(batch->history[i].why));
+        }
+        kith_tell("all changes are in effect");
+        return KITH_DONE;
+    }
+    return status ? status : not_in_time(id);
+}
+
+int wait_for_first_step(struct connection *conn, const struct ulid *id, kith_time deadline_us,
+                        struct changed *ret)
+{
+    int status = KITH_DONE;
+
+    for (; !status && clock_now_us() < deadline_us; ask_pause()) {
+        const struct command_info *batch = poll_batch(conn, id, &status);
+        const struct command_part *step = batch && batch->steps_n ? batch->steps : NULL;
+
+        if (!step || step->state == COMMAND_STATE_PROPOSED)
+            continue;
+        if (step->state > COMMAND_STATE_DONE)
+            return kith_failed(BYTES_FMT, BYTES_ARG(step->why));
+        *ret = (struct changed){.command = step->id, .text = step->why};
+        return KITH_DONE;
+    }
+    return status ? status : not_in_time(id);
 }

@@ -1,10 +1,8 @@
-#include "cmd/kith/deploy/upload.h"
+#include "deploy/upload.h"
 
 #include "base/mem.h"
 #include "base/volume_names.h"
-#include "cmd/kith/ask.h"
-#include "cmd/kith/data/volumes.h"
-#include "cmd/kith/program.h"
+#include "deploy/local_program.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -143,22 +141,22 @@ static int find_digest(struct upload *u)
 
 /* ---- what is to be sent ---- */
 
-static struct upload *add(struct kith *k, const char *path)
+static struct upload *add(struct upload_set *set, const char *path)
 {
     struct upload *u = mem_alloc(sizeof(*u));
 
-    *u = (struct upload){.next = k->uploads, .archive_fd = -1};
+    *u = (struct upload){.next = set->first, .archive_fd = -1};
     u->path = arena_str(&u->mem, bytes_str(path));
-    k->uploads = u;
+    set->first = u;
     return u;
 }
 
-void upload_forget(struct kith *k)
+void upload_set_deinit(struct upload_set *set)
 {
-    while (k->uploads) {
-        struct upload *u = k->uploads;
+    while (set->first) {
+        struct upload *u = set->first;
 
-        k->uploads = u->next;
+        set->first = u->next;
         if (u->archive_fd >= 0)
             close(u->archive_fd);
         arena_deinit(&u->mem);
@@ -176,7 +174,7 @@ static const struct upload *find_packed(const struct upload *like)
     return u;
 }
 
-int upload_mount(struct kith *k, struct mount_spec *mount, const char *path,
+int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *path,
                  const struct service_spec *owner)
 {
     bool seeds = mount->kind == MOUNT_KIND_VOLUME;
@@ -190,7 +188,7 @@ int upload_mount(struct kith *k, struct mount_spec *mount, const char *path,
         return kith_failed(
             "%s, which " BYTES_FMT " mounts at " BYTES_FMT ", has to be a directory%s", path,
             BYTES_ARG(owner->name), BYTES_ARG(mount->at), seeds ? "" : " or a regular file");
-    struct upload *u = add(k, real);
+    struct upload *u = add(set, real);
 
     u->packing = S_ISDIR(st.st_mode) ? PACKING_DIRECTORY : PACKING_FILE;
     u->blob = (struct put_blob){.transient = seeds,
@@ -211,7 +209,7 @@ int upload_mount(struct kith *k, struct mount_spec *mount, const char *path,
     return KITH_DONE;
 }
 
-int upload_service_file(struct kith *k, struct service_file *file, struct arena *mem)
+int upload_service_file(struct upload_set *set, struct service_file *file, struct arena *mem)
 {
     struct service_spec *specs = arena_array(mem, file->count + 1, sizeof(*specs));
 
@@ -227,7 +225,7 @@ int upload_service_file(struct kith *k, struct service_file *file, struct arena 
                 mounts[n].kind == MOUNT_KIND_CONTENT ? mounts[n].content : mounts[n].seed;
 
             if (bytes_starts(path, bytes_str("/")) &&
-                upload_mount(k, &mounts[n], arena_str(mem, path), &specs[i]) != KITH_DONE)
+                upload_mount(set, &mounts[n], arena_str(mem, path), &specs[i]) != KITH_DONE)
                 return KITH_FAILED;
         }
         container->mounts = mounts;
@@ -283,9 +281,10 @@ static int open_source(struct upload *u)
     return status;
 }
 
-int upload_import(struct kith *k, const char *source, struct bytes stack, struct bytes *ret_digest)
+int upload_import(struct upload_set *set, const char *source, struct bytes stack,
+                  struct bytes *ret_digest)
 {
-    struct upload *u = add(k, source);
+    struct upload *u = add(set, source);
 
     u->blob = (struct put_blob){.transient = true, .stack = arena_bytes(&u->mem, stack)};
     if (open_source(u) != KITH_DONE || find_digest(u) != KITH_DONE)
@@ -297,7 +296,7 @@ int upload_import(struct kith *k, const char *source, struct bytes stack, struct
 /* ---- sending it ---- */
 
 struct sending {
-    struct kith *k;
+    struct connection *conn;
     const struct upload *upload;
     struct put_blob blob;
     kith_time told_us;
@@ -312,19 +311,21 @@ static int changed(const struct upload *u)
 static int send_part(void *arg, struct bytes part)
 {
     struct sending *s = arg;
-    struct arena kept = s->k->mem; /* the caller's; millions of answers would pile up in it */
+    struct arena *kept = s->conn->mem; /* millions of responses would pile up in it */
+    struct arena responses = {0};
     int status = KITH_DONE;
 
     if (part.len > s->blob.size - s->blob.offset)
         return changed(s->upload);
     s->blob.data = part;
-    s->k->mem = (struct arena){0};
-    (void)ask_long(s->k, WIRE_PUT_BLOB, &s->blob, WIRE_DONE, PART_TIMEOUT_MS, &status);
-    arena_deinit(&s->k->mem);
-    s->k->mem = kept;
+    s->conn->mem = &responses;
+    (void)connection_request_long(s->conn, WIRE_PUT_BLOB, &s->blob, WIRE_DONE, PART_TIMEOUT_MS,
+                                  &status);
+    arena_deinit(&responses);
+    s->conn->mem = kept;
     s->blob.offset += part.len;
-    if (status == KITH_DONE && ask_now() >= s->told_us + PROGRESS_US) {
-        s->told_us = ask_now();
+    if (status == KITH_DONE && clock_now_us() >= s->told_us + PROGRESS_US) {
+        s->told_us = clock_now_us();
         kith_tell("uploading %s: %llu of %llu MiB", s->upload->path,
                   (unsigned long long)(s->blob.offset >> 20),
                   (unsigned long long)(s->blob.size >> 20));
@@ -332,16 +333,17 @@ static int send_part(void *arg, struct bytes part)
     return status;
 }
 
-static const struct blob_copies *ask_copies(struct kith *k, const struct upload *u, int *ret_status)
+static const struct blob_copies *ask_copies(struct connection *conn, const struct upload *u,
+                                            int *ret_status)
 {
-    return ask(k, WIRE_GET_BLOB, &(struct get_blob){.digest = u->blob.digest}, WIRE_BLOB_COPIES,
-               ret_status);
+    return connection_request(conn, WIRE_GET_BLOB, &(struct get_blob){.digest = u->blob.digest},
+                              WIRE_BLOB_COPIES, ret_status);
 }
 
-static void keep_seed(struct kith *k, struct upload *u)
+static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
 {
-    struct ask a = ask_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){.name = u->seeds->volume},
-                            ASK_TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_VOLUMES,
+                                  &(struct get_volumes){.name = u->seeds->volume}, ASK_TIMEOUT_MS);
     const struct volume_list *list =
         a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.answer : NULL;
 
@@ -364,11 +366,10 @@ static void keep_seed(struct kith *k, struct upload *u)
             "warning: changes in %s are NOT deployed, because it only fills the volume " BYTES_FMT
             " once. %s, or mount it read-only to ship it with each version",
             u->path, BYTES_ARG(u->seeds->volume),
-            k->verb->flags & FLAG_BIT(FLAG_SYNC) ? "Copy them with --sync PATH"
-                                                 : "Copy them with `kith cp`");
+            can_sync ? "Copy them with --sync PATH" : "Copy them with `kith cp`");
 }
 
-int upload_mark_sync(struct kith *k, const char *path)
+int upload_mark_sync(struct upload_set *set, const char *path)
 {
     const char *around = NULL;
     char real[PATH_MAX];
@@ -376,7 +377,7 @@ int upload_mark_sync(struct kith *k, const char *path)
 
     if (!realpath(path, real))
         return kith_failed("--sync %s: %s", path, strerror(errno));
-    for (struct upload *u = k->uploads; u; u = u->next) {
+    for (struct upload *u = set->first; u; u = u->next) {
         size_t len = strlen(u->path);
 
         if (!u->seeds || strncmp(real, u->path, len) != 0)
@@ -394,29 +395,30 @@ int upload_mark_sync(struct kith *k, const char *path)
                        path);
 }
 
-int upload_sync(struct kith *k)
+int upload_sync(const struct upload_set *set,
+                int (*sync)(void *user, struct bytes volume, struct bytes digest), void *user)
 {
     int status = KITH_DONE;
 
-    for (const struct upload *u = k->uploads; u && status == KITH_DONE; u = u->next)
-        status = u->syncs.len ? volume_sync(k, u->syncs, u->blob.digest) : KITH_DONE;
+    for (const struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
+        status = u->syncs.len ? sync(user, u->syncs, u->blob.digest) : KITH_DONE;
     return status;
 }
 
-void upload_keep_seeds(struct kith *k)
+void upload_keep_seeds(struct upload_set *set, struct connection *conn)
 {
-    for (struct upload *u = k->uploads; u; u = u->next) {
+    for (struct upload *u = set->first; u; u = u->next) {
         if (u->seeds)
-            keep_seed(k, u);
+            keep_seed(conn, u, set->can_sync);
         u->seeds = NULL;
     }
 }
 
-static int send_missing(struct kith *k, struct upload *u)
+static int send_missing(struct connection *conn, struct upload *u)
 {
-    struct sending s = {k, u, u->blob, ask_now()};
+    struct sending s = {conn, u, u->blob, clock_now_us()};
     int status = KITH_DONE;
-    const struct blob_copies *is = ask_copies(k, u, &status);
+    const struct blob_copies *is = ask_copies(conn, u, &status);
 
     if (!is || (is->copies && (is->durable || u->blob.transient)) || u->needless)
         return status;
@@ -425,14 +427,15 @@ static int send_missing(struct kith *k, struct upload *u)
 }
 
 /* Otherwise the loss of one host just after a deploy would take the files with it. */
-static int await_copies(struct kith *k, const struct upload *u, kith_time until_us)
+static int await_copies(struct connection *conn, const struct upload *u, kith_time until_us)
 {
     int status = KITH_DONE;
     const struct blob_copies *is;
 
-    for (useconds_t pause_us = 10000; (is = ask_copies(k, u, &status)) && is->copies < is->wanted;
+    for (useconds_t pause_us = 10000;
+         (is = ask_copies(conn, u, &status)) && is->copies < is->wanted;
          pause_us += pause_us < 300000 ? 10000 : 0) {
-        if (ask_now() >= until_us) {
+        if (clock_now_us() >= until_us) {
             kith_tell("warning: only one host has %s so far, so " BYTES_FMT
                       " cannot fail over yet; is rsync installed on all hosts?",
                       u->path, BYTES_ARG(u->blob.service));
@@ -443,16 +446,17 @@ static int await_copies(struct kith *k, const struct upload *u, kith_time until_
     return status;
 }
 
-int upload_finish(struct kith *k)
+int upload_finish(struct upload_set *set, struct connection *conn)
 {
     int status = KITH_DONE;
 
-    upload_keep_seeds(k);
-    for (struct upload *u = k->uploads; u && status == KITH_DONE; u = u->next)
-        status = send_missing(k, u);
-    kith_time until_us = ask_now() + ask_timeout_ms(k, COPIES_TIMEOUT_MS) * KITH_MS / 2;
+    upload_keep_seeds(set, conn);
+    for (struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
+        status = send_missing(conn, u);
+    kith_time until_us =
+        clock_now_us() + connection_timeout_ms(conn, COPIES_TIMEOUT_MS) * KITH_MS / 2;
 
-    for (struct upload *u = k->uploads; u && status == KITH_DONE; u = u->next)
-        status = u->blob.transient ? KITH_DONE : await_copies(k, u, until_us);
+    for (struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
+        status = u->blob.transient ? KITH_DONE : await_copies(conn, u, until_us);
     return status;
 }

@@ -1,5 +1,5 @@
-#ifndef KITH_CMD_KITH_PROGRESS_H
-#define KITH_CMD_KITH_PROGRESS_H
+#ifndef KITH_DEPLOY_PROGRESS_BAR_H
+#define KITH_DEPLOY_PROGRESS_BAR_H
 /* The progress of a transfer on standard error: a bar on a terminal, and otherwise a line every few seconds. */
 #include "base/time.h"
 

@@ -1,7 +1,6 @@
-#include "cmd/kith/deploy/pushing.h"
+#include "deploy/pushing.h"
 
-#include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/progress.h"
+#include "deploy/progress_bar.h"
 #include "wire/image_reference.h"
 
 #include <errno.h>
@@ -21,7 +20,7 @@
 #define POLL_MAX_US      200000
 
 struct pushing {
-    struct kith *k;
+    struct connection *conn;
     struct image_work *work;
     struct image_local *image;
     struct bytes reference;
@@ -32,22 +31,20 @@ struct pushing {
     uint8_t *part;
 };
 
-int pushing_builder(const struct kith *k, enum builder_kind *ret)
+int pushing_builder(const char *name, enum builder_kind *ret)
 {
-    const char *name =
-        args_has(&k->args, FLAG_BUILDER) ? k->args.text[FLAG_BUILDER] : getenv("KITH_BUILDER");
-
+    name = name ? name : getenv("KITH_BUILDER");
     if (image_builder_parse(ret, name))
         return KITH_DONE;
-    return kith_usage(k, "there is no builder %s: choose docker, podman or buildah", name);
+    return kith_misused("there is no builder %s: choose docker, podman or buildah", name);
 }
 
-int pushing_lookup(struct kith *k, const struct get_pushed *request, struct pushed_images *ret,
-                   struct arena *mem)
+int pushing_lookup(struct connection *conn, const struct get_pushed *request,
+                   struct pushed_images *ret, struct arena *mem)
 {
     int status;
     const struct pushed_images *found =
-        ask(k, WIRE_GET_PUSHED, request, WIRE_PUSHED_IMAGES, &status);
+        connection_request(conn, WIRE_GET_PUSHED, request, WIRE_PUSHED_IMAGES, &status);
 
     *ret = (struct pushed_images){0};
     if (!found)
@@ -77,32 +74,32 @@ static bool is_lost(const struct ask *a)
 }
 
 /* --timeout can only shorten it. */
-static int at_most_ms(const struct kith *k, int ms)
+static int at_most_ms(const struct connection *conn, int ms)
 {
-    return ask_timeout_ms(k, ms) < ms ? ask_timeout_ms(k, ms) : ms;
+    return connection_timeout_ms(conn, ms) < ms ? connection_timeout_ms(conn, ms) : ms;
 }
 
 /* Both requests can be repeated. NULL: it was reported. */
 static const void *ask_resuming(struct pushing *p, enum wire_kind kind, const void *request,
                                 enum wire_kind expected, int timeout_ms)
 {
-    struct ask a = ask_once(p->k, kind, request, timeout_ms);
-    kith_time until_us = ask_now() + at_most_ms(p->k, RECONNECT_MS) * KITH_MS;
+    struct ask a = connection_try(p->conn, kind, request, timeout_ms);
+    kith_time until_us = clock_now_us() + at_most_ms(p->conn, RECONNECT_MS) * KITH_MS;
 
     if (is_lost(&a)) {
         progress_clear(&p->progress);
         kith_tell("the connection to the host broke: reconnecting");
     }
-    while ((is_lost(&a) || ask_is_busy(&a)) && ask_now() < until_us) {
+    while ((is_lost(&a) || ask_is_busy(&a)) && clock_now_us() < until_us) {
         if (is_lost(&a)) {
-            ask_hang_up(p->k);
+            connection_close(p->conn);
             ask_pause();
-            a = ask_once(p->k, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
+            a = connection_try(p->conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
         } else {
             ask_pause();
         }
         if (!is_lost(&a))
-            a = ask_once(p->k, kind, request, timeout_ms);
+            a = connection_try(p->conn, kind, request, timeout_ms);
     }
     if (a.result == KITH_CLIENT_OK && a.kind == expected)
         return a.answer;
@@ -114,7 +111,7 @@ static const void *ask_resuming(struct pushing *p, enum wire_kind kind, const vo
         kith_failed("cannot push %s: " BYTES_FMT, p->name,
                     BYTES_ARG(((const struct failed *)a.answer)->text));
     else
-        kith_failed("cannot push %s: %s", p->name, kith_client_why(p->k->conn.client));
+        kith_failed("cannot push %s: %s", p->name, kith_client_why(p->conn->client));
     return NULL;
 }
 
@@ -129,7 +126,7 @@ static int send_file(struct pushing *p, const struct packed_layer *layer, int fd
 
     for (;;) {
         const struct layer_received *has = ask_resuming(
-            p, WIRE_PUT_LAYER, &part, WIRE_LAYER_RECEIVED, at_most_ms(p->k, PART_TIMEOUT_MS));
+            p, WIRE_PUT_LAYER, &part, WIRE_LAYER_RECEIVED, at_most_ms(p->conn, PART_TIMEOUT_MS));
 
         if (!has)
             return KITH_FAILED;
@@ -190,7 +187,7 @@ static const struct push_result *offer(struct pushing *p, uint32_t *ret_layers)
     }
     *ret_layers = request.layers_n;
     return ask_resuming(p, WIRE_PUSH_IMAGE, &request, WIRE_PUSH_RESULT,
-                        ask_timeout_ms(p->k, STORE_TIMEOUT_MS));
+                        connection_timeout_ms(p->conn, STORE_TIMEOUT_MS));
 }
 
 static int store(struct pushing *p)
@@ -235,7 +232,7 @@ static int look_up(struct pushing *p, enum standing *ret)
     struct pushed_images is;
 
     *(owner.kind == IMAGE_OWNER_STACK ? &request.stack : &request.service) = owner.name;
-    int status = pushing_lookup(p->k, &request, &is, &mem);
+    int status = pushing_lookup(p->conn, &request, &is, &mem);
 
     if (!is.images_n || !is.images->facts.digest.len)
         *ret = STANDING_ABSENT;
@@ -253,8 +250,8 @@ static int look_up(struct pushing *p, enum standing *ret)
 static int await_copy(struct pushing *p)
 {
     kith_time wait_us = COPY_US + (kith_time)(p->progress.total_bytes / COPY_RATE) * KITH_SEC;
-    kith_time limit_us = ask_timeout_ms(p->k, INT32_MAX) * KITH_MS;
-    kith_time until_us = ask_now() + kith_time_min(wait_us, limit_us);
+    kith_time limit_us = connection_timeout_ms(p->conn, INT32_MAX) * KITH_MS;
+    kith_time until_us = clock_now_us() + kith_time_min(wait_us, limit_us);
     enum standing standing;
 
     for (useconds_t pause_us = POLL_US;; pause_us += pause_us < POLL_MAX_US ? 1000 : 0) {
@@ -262,7 +259,7 @@ static int await_copy(struct pushing *p)
 
         if (status != KITH_DONE || standing == STANDING_SAFE)
             return status;
-        if (standing == STANDING_REPLACED || ask_now() >= until_us)
+        if (standing == STANDING_REPLACED || clock_now_us() >= until_us)
             break;
         usleep(pause_us);
     }
@@ -281,10 +278,10 @@ static int await_copy(struct pushing *p)
     return KITH_DONE;
 }
 
-int pushing_send(struct kith *k, struct image_work *w, struct image_local *image,
+int pushing_send(struct connection *conn, struct image_work *w, struct image_local *image,
                  struct bytes reference, uint64_t *ret_bytes)
 {
-    struct pushing p = {.k = k,
+    struct pushing p = {.conn = conn,
                         .work = w,
                         .image = image,
                         .reference = reference,

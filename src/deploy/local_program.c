@@ -1,4 +1,4 @@
-#include "cmd/kith/program.h"
+#include "deploy/local_program.h"
 
 #include "os/spawn.h"
 #include "view/diagnostics.h"

@@ -1,8 +1,4 @@
-#include "cmd/kith/deploy/deploy_wait.h"
-
-#include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/stacks.h"
-#include "cmd/kith/observe/logs.h"
+#include "deploy/deploy_wait.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -13,7 +9,6 @@
 #define POLL_US    100000
 #define CRASH_LOOP_EXITS                                                                           \
     9 /* a dependency may come up meanwhile, and an update is rolled back earlier (VERSION_CHECK_EXITS) */
-#define LOG_LINES 20
 /* Long enough for another host to be tried, and for a stopping instance to free its resources. */
 #define BLOCKED_US (10 * KITH_SEC)
 
@@ -27,9 +22,9 @@ struct watched {
 };
 
 struct waiting {
-    const struct service_spec *specs;
-    struct watched *watched;
-    uint32_t count;
+    const struct deploy_watch *watch;
+    struct watched *watched; /* one for each service */
+    const struct stack_info *settled;
 };
 
 /* Prints each step once for each state and number of ready replicas. A step that differs only in its digits is a
@@ -70,7 +65,7 @@ static bool is_crash_looping(struct watched *w, const struct stack_service *s)
  * freed. */
 static bool stays_blocked(struct watched *w, const struct stack_service *s, bool excused)
 {
-    kith_time now_us = ask_now();
+    kith_time now_us = clock_now_us();
 
     if (s->ready > w->ready || excused)
         w->blocked_us = 0;
@@ -90,11 +85,11 @@ static bool is_removing(const struct stack_info *stack)
     return false;
 }
 
-static int fail(struct kith *k, const char *code, const struct stack_service *s, const char *what,
-                struct bytes why)
+static int fail(const struct waiting *w, const char *code, const struct stack_service *s,
+                const char *what, struct bytes why)
 {
     if (!ulid_is_zero(&s->instance)) {
-        logs_tell_last(k, &s->instance, s->name, LOG_LINES);
+        w->watch->show_output(w->watch->user, &s->instance, s->name);
         kith_tell("more output: kith logs %s", ulid_text(&s->instance).s);
     }
     return kith_failed_with(code, BYTES_FMT " %s" BYTES_FMT "; see `kith why " BYTES_FMT "`",
@@ -111,22 +106,22 @@ static const struct stack_service *find(const struct stack_info *stack, struct b
 }
 
 /* *ret_open is a service that has not settled, or NULL. */
-static int examine(struct kith *k, const struct waiting *w, const struct stack_info *stack,
+static int examine(const struct waiting *w, const struct stack_info *stack,
                    const struct stack_service **ret_open)
 {
     bool removing = is_removing(stack);
 
     *ret_open = NULL;
-    for (uint32_t i = 0; i < w->count; i++) {
-        const struct stack_service *s = find(stack, w->specs[i].name);
+    for (uint32_t i = 0; i < w->watch->count; i++) {
+        const struct stack_service *s = find(stack, w->watch->specs[i].name);
 
         if (!s)
             return kith_failed(BYTES_FMT " was removed during the deploy",
-                               BYTES_ARG(w->specs[i].name));
+                               BYTES_ARG(w->watch->specs[i].name));
         if (s->failure.len)
-            return fail(k, "service_failed", s, "", s->failure);
+            return fail(w, "service_failed", s, "", s->failure);
         if (is_crash_looping(&w->watched[i], s))
-            return fail(k, "service_failed", s, "keeps exiting: ", s->waits);
+            return fail(w, "service_failed", s, "keeps exiting: ", s->waits);
         if (stays_blocked(&w->watched[i], s, removing))
             return kith_failed_with(
                 "service_failed",
@@ -134,26 +129,27 @@ static int examine(struct kith *k, const struct waiting *w, const struct stack_i
                 BYTES_ARG(s->name), BYTES_ARG(s->blocked), BYTES_ARG(s->service));
         report(&w->watched[i], s);
         /* Of several, one without dependencies is more likely the cause. */
-        if (!s->settled && (!*ret_open || !w->specs[i].depends_on_n))
+        if (!s->settled && (!*ret_open || !w->watch->specs[i].depends_on_n))
             *ret_open = s;
     }
     return KITH_DONE;
 }
 
-static int poll_until_settled(struct kith *k, const struct waiting *w, struct bytes name)
+static int poll_until_settled(struct connection *conn, struct waiting *w)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, TIMEOUT_MS) * KITH_MS;
 
     for (;; usleep(POLL_US)) {
-        arena_reset(&k->mem);
-        struct ask a = ask_once(k, WIRE_GET_STACKS, &(struct get_stacks){name}, REQUEST_MS);
+        arena_reset(conn->mem);
+        struct ask a = connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){w->watch->stack},
+                                      REQUEST_MS);
         const struct stack_list *all = a.answer;
         const struct stack_service *open;
 
         if (a.result == KITH_CLIENT_UNREACHABLE)
-            ask_hang_up(k);
+            connection_close(conn);
         if (a.result != KITH_CLIENT_OK || a.kind != WIRE_STACK_LIST) {
-            if (ask_now() >= deadline_us)
+            if (clock_now_us() >= deadline_us)
                 return kith_failed_with(
                     "wait_timeout",
                     "the host does not respond; the deploy continues: see `kith ps`");
@@ -161,28 +157,27 @@ static int poll_until_settled(struct kith *k, const struct waiting *w, struct by
         }
         if (!all->stacks_n)
             return kith_failed("the stack was removed during the deploy, or you may not see it");
-        if (examine(k, w, all->stacks, &open))
+        if (examine(w, all->stacks, &open))
             return KITH_FAILED;
-        if (open && ask_now() >= deadline_us)
-            return fail(k, "wait_timeout", open, "is not ready within the timeout: ", open->waits);
+        if (open && clock_now_us() >= deadline_us)
+            return fail(w, "wait_timeout", open, "is not ready within the timeout: ", open->waits);
         if (!open) {
-            stacks_show_services(k, all->stacks);
-            return kith_print(k);
+            w->settled = all->stacks;
+            return KITH_DONE;
         }
     }
 }
 
-int deploy_wait(struct kith *k, struct bytes stack, const struct service_spec *specs,
-                uint32_t count)
+const struct stack_info *deploy_wait(struct connection *conn, const struct deploy_watch *watch)
 {
     struct arena mem = {0};
-    struct waiting w = {specs, arena_array(&mem, count, sizeof(*w.watched)), count};
-    int status = poll_until_settled(k, &w, stack);
+    struct waiting w = {watch, .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
 
-    for (uint32_t i = 0; i < count; i++) {
+    (void)poll_until_settled(conn, &w);
+    for (uint32_t i = 0; i < watch->count; i++) {
         buf_deinit(&w.watched[i].stage);
         buf_deinit(&w.watched[i].steps);
     }
     arena_deinit(&mem);
-    return status;
+    return w.settled;
 }

@@ -1,6 +1,5 @@
-#include "cmd/kith/deploy/digests.h"
+#include "deploy/digests.h"
 
-#include "cmd/kith/ask.h"
 #include "compose/deployment.h"
 #include "image/image_inspect.h"
 #include "wire/gen/image.h"
@@ -31,21 +30,22 @@ static void take_answer(const struct resolved_images *answer, struct image_facts
 }
 
 /* An earlier release does not answer at all. An empty request shows that without the long wait for a registry. */
-static struct ask ask_for_digests(struct kith *k, const struct resolve_images *request)
+static struct ask ask_for_digests(struct connection *conn, const struct resolve_images *request)
 {
     struct resolve_images empty = {.service = request->service, .stack = request->stack};
-    struct ask a = ask_once(k, WIRE_RESOLVE_IMAGES, &empty, ASK_TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_RESOLVE_IMAGES, &empty, ASK_TIMEOUT_MS);
 
     if (a.result != KITH_CLIENT_OK || a.kind != WIRE_RESOLVED_IMAGES)
         return a;
-    return ask_once(k, WIRE_RESOLVE_IMAGES, request,
-                    (int)(request->timeout_s + ANSWER_MARGIN_S) * 1000);
+    return connection_try(conn, WIRE_RESOLVE_IMAGES, request,
+                          (int)(request->timeout_s + ANSWER_MARGIN_S) * 1000);
 }
 
 /* For the images without a digest. The hosts' errors replace those in *why. A cluster that refuses the request, as an
  * older one does, leaves *why as it is: what the caller sends next is refused too, or works without digests. */
-static void ask_hosts(struct kith *k, struct resolve_images request, struct image_facts *images,
-                      uint32_t count, struct arena *mem, struct buf *why)
+static void ask_hosts(struct connection *conn, struct resolve_images request,
+                      struct image_facts *images, uint32_t count, struct arena *mem,
+                      struct buf *why)
 {
     struct bytes *references = arena_array(mem, count + 1, sizeof(*references));
     struct wire_error err;
@@ -57,7 +57,7 @@ static void ask_hosts(struct kith *k, struct resolve_images request, struct imag
     }
     if (!request.references_n || wire_check(&resolve_images_struct, &request, &err))
         return;
-    struct ask a = ask_for_digests(k, &request);
+    struct ask a = ask_for_digests(conn, &request);
 
     if (a.result != KITH_CLIENT_OK) {
         buf_str(why, "the host did not resolve the images: it may run an earlier release\n");
@@ -84,7 +84,7 @@ bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, stru
     struct buf errors = {0};
 
     if (!image_inspect(images, count, request.timeout_s, mem, &errors))
-        ask_hosts(of->kith, request, images, count, mem, &errors);
+        ask_hosts(of->conn, request, images, count, mem, &errors);
     buf_append(why, errors.data, errors.len);
     buf_deinit(&errors);
     return has_digests(images, count);
@@ -93,10 +93,12 @@ bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, stru
 /* ---- service files ---- */
 
 /* The container of the service as it is now; NULL: there is none. It lasts until the next request. */
-static const struct container_spec *present(struct kith *k, const struct service_spec *spec)
+static const struct container_spec *present(struct connection *conn,
+                                            const struct service_spec *spec)
 {
-    struct ask a = ask_once(k, WIRE_GET_SERVICES, &(struct get_services){.service = spec->name},
-                            ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    struct ask a =
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = spec->name},
+                       connection_timeout_ms(conn, ASK_TIMEOUT_MS));
     const struct services *all =
         a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.answer : NULL;
 
@@ -105,10 +107,11 @@ static const struct container_spec *present(struct kith *k, const struct service
 }
 
 /* Gives it the digest that its service has, if that still holds. Returns whether the tag has to be resolved. */
-static bool keep_digest(struct kith *k, struct service_spec *spec, struct arena *mem)
+static bool keep_digest(struct connection *conn, struct service_spec *spec, bool pull,
+                        struct arena *mem)
 {
     struct container_spec *next = &spec->container;
-    const struct container_spec *is = next->image.len ? present(k, spec) : NULL;
+    const struct container_spec *is = next->image.len ? present(conn, spec) : NULL;
     bool same = is && bytes_equal(is->image, next->image), in_stack = spec->stack.name.len > 0;
 
     if (is && !same && next->digest.len && bytes_equal(is->digest, next->digest))
@@ -119,7 +122,7 @@ static bool keep_digest(struct kith *k, struct service_spec *spec, struct arena 
         return false;
     if (image_reference_is_layout(next->image))
         return in_stack;
-    if (same && !args_has(&k->args, FLAG_PULL) && (is->digest.len || !in_stack)) {
+    if (same && !pull && (is->digest.len || !in_stack)) {
         next->digest = arena_bytes(mem, is->digest);
         return false;
     }
@@ -128,7 +131,8 @@ static bool keep_digest(struct kith *k, struct service_spec *spec, struct arena 
 
 /* Gives it the pushed image that it names. Returns whether no registry is to be asked. That also holds once the host
  * has not answered (*may_ask): a registry may have another image of that name, and the host looks it up again. */
-static bool use_pushed(struct kith *k, struct service_spec *spec, bool *may_ask, struct arena *mem)
+static bool use_pushed(struct connection *conn, struct service_spec *spec, bool *may_ask,
+                       struct arena *mem)
 {
     struct container_spec *next = &spec->container;
     struct get_pushed request = {
@@ -139,7 +143,7 @@ static bool use_pushed(struct kith *k, struct service_spec *spec, bool *may_ask,
         return false;
     if (!*may_ask)
         return true;
-    struct ask a = ask_once(k, WIRE_GET_PUSHED, &request, ASK_TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_PUSHED, &request, ASK_TIMEOUT_MS);
     const struct pushed_images *found =
         a.result == KITH_CLIENT_OK && a.kind == WIRE_PUSHED_IMAGES ? a.answer : NULL;
 
@@ -173,7 +177,7 @@ static struct image_facts *entry_of(struct image_facts *images, uint32_t *count,
 }
 
 /* Resolves the tags of services that are all in a stack, or all outside of one. */
-static void pin_all(struct kith *k, struct service_spec **specs, uint32_t specs_n,
+static void pin_all(struct connection *conn, struct service_spec **specs, uint32_t specs_n,
                     struct arena *mem)
 {
     struct image_facts *images = arena_array(mem, specs_n, sizeof(*images));
@@ -188,7 +192,7 @@ static void pin_all(struct kith *k, struct service_spec **specs, uint32_t specs_
         (void)entry_of(images, &count, specs[i]->container.image);
     if (request.stack.len)
         (void)image_inspect_digests(images, count, APPLY_TIMEOUT_S, mem, &why);
-    ask_hosts(k, request, images, count, mem, &why);
+    ask_hosts(conn, request, images, count, mem, &why);
     if (why.len && has_digests(images, count))
         kith_tell("warning: %.*s", (int)why.len - 1, buf_cstr(&why));
     else if (why.len)
@@ -204,7 +208,7 @@ static void pin_all(struct kith *k, struct service_spec **specs, uint32_t specs_
     }
 }
 
-void digests_pin(struct kith *k, struct service_file *file, struct arena *mem)
+void digests_pin(struct connection *conn, struct service_file *file, bool pull, struct arena *mem)
 {
     struct service_spec *specs = arena_array(mem, file->count, sizeof(*specs));
     struct service_spec **groups[2]; /* by whether they are in a stack */
@@ -217,17 +221,17 @@ void digests_pin(struct kith *k, struct service_file *file, struct arena *mem)
         bool in_stack = file->specs[i].stack.name.len > 0;
 
         specs[i] = file->specs[i];
-        bool resolves = keep_digest(k, &specs[i], mem);
+        bool resolves = keep_digest(conn, &specs[i], pull, mem);
         bool kept = specs[i].container.digest.len && !file->specs[i].container.digest.len;
 
-        if ((resolves || kept) && use_pushed(k, &specs[i], &may_ask, mem))
+        if ((resolves || kept) && use_pushed(conn, &specs[i], &may_ask, mem))
             continue;
         if (resolves && !image_reference_is_pushed(specs[i].container.image))
             groups[in_stack][counts[in_stack]++] = &specs[i];
     }
     for (int g = 0; g < 2; g++) {
         if (counts[g])
-            pin_all(k, groups[g], counts[g], mem);
+            pin_all(conn, groups[g], counts[g], mem);
     }
     file->specs = specs;
 }

@@ -1,20 +1,19 @@
-#include "cmd/kith/one_off.h"
+#include "deploy/one_off.h"
 
 #include "base/stack_names.h"
-#include "cmd/kith/ask.h"
 #include "compose/translate.h"
 #include "spec/keys/service_keys.h"
 
-static void set_command(const struct kith *k, const struct service_spec *of,
+static void set_command(const char *const *command, size_t command_n, const struct service_spec *of,
                         struct service_spec *spec, struct arena *mem)
 {
-    struct bytes *argv = arena_array(mem, (size_t)k->args.words_n, sizeof(*argv));
+    struct bytes *argv = arena_array(mem, command_n + 1, sizeof(*argv));
 
     spec->argv = argv;
     if (of->argv_n && bytes_equal_str(of->argv[0], SEALED_ENTRYPOINT))
         argv[spec->argv_n++] = of->argv[0];
-    for (int i = 1; i < k->args.words_n; i++)
-        argv[spec->argv_n++] = compose_literal(mem, bytes_str(kith_word(k, i)));
+    for (size_t i = 0; i < command_n; i++)
+        argv[spec->argv_n++] = compose_literal(mem, bytes_str(command[i]));
     spec->container.arguments = of->container.arguments || !of->argv_n;
 }
 
@@ -59,29 +58,30 @@ static struct service_spec job_like(const struct service_spec *of, struct arena 
     return spec;
 }
 
-int one_off_create(struct kith *k, struct arena *mem, struct bytes *ret_name)
+int one_off_create(struct connection *conn, const char *service, const char *const *command,
+                   size_t command_n, struct arena *mem, struct bytes *ret_name)
 {
     int status;
-    const struct services *found =
-        ask(k, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(kith_word(k, 0))},
-            WIRE_SERVICES, &status);
+    const struct services *found = connection_request(
+        conn, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(service)},
+        WIRE_SERVICES, &status);
     const struct service_spec *of = found && found->services_n ? found->services[0].spec : NULL;
 
     if (!found)
         return status;
     if (!of || !of->stack.name.len || !of->container.image.len)
         return kith_failed("%s is not a container of a stack that you may read: use `kith exec`",
-                           kith_word(k, 0));
+                           service);
     struct service_spec spec = job_like(of, mem);
     struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
 
-    set_command(k, of, &spec, mem);
-    if (ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+    set_command(command, command_n, of, &spec, mem);
+    if (connection_request(conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         *ret_name = spec.name;
     return status;
 }
 
-void one_off_remove(struct kith *k, struct bytes name)
+void one_off_remove(struct connection *conn, struct bytes name)
 {
     struct change request = {.id = ask_fresh_id(),
                              .kind = COMMAND_KIND_RM,
@@ -90,5 +90,5 @@ void one_off_remove(struct kith *k, struct bytes name)
                              .purge = true};
     int status;
 
-    (void)ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
+    (void)connection_request(conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
 }

@@ -1,0 +1,23 @@
+# Layer 9: the client's side of a deploy: local files, images, uploads, and its progress.
+kith_deploy_deps = [kith_compose_dep, kith_connection_dep, kith_image_dep, sodium]
+kith_deploy = static_library(
+    'kith_deploy',
+    files(
+        'deploy_images.c',
+        'deploy_wait.c',
+        'digests.c',
+        'local_program.c',
+        'local_project.c',
+        'one_off.c',
+        'preview.c',
+        'progress_bar.c',
+        'pushing.c',
+        'service_files.c',
+        'upload.c',
+    ),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    dependencies: kith_deploy_deps,
+)
+kith_deploy_dep = declare_dependency(link_with: kith_deploy, include_directories: kith_inc, dependencies: kith_deploy_deps)
