@@ -3,7 +3,6 @@
 #include "backup/subprocess.h"
 #include "base/volume_names.h"
 #include "daemon/transfer/move.h"
-#include "runtime/pool_layout.h"
 #include "runtime/procenv.h"
 #include "runtime/storage_layout.h"
 

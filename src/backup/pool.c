@@ -3,7 +3,7 @@
 #include "backup/pool_plain.h"
 #include "backup/subprocess.h"
 #include "os/file.h"
-#include "runtime/pool_layout.h"
+#include "runtime/storage_layout.h"
 
 #include <errno.h>
 #include <fcntl.h>

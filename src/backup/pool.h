@@ -1,7 +1,7 @@
 #ifndef KITH_BACKUP_POOL_H
 #define KITH_BACKUP_POOL_H
 /*
- * The host's pool (runtime/pool_layout.h): its creation, mount, growth and removal, and its subvolumes.
+ * The host's pool (runtime/storage_layout.h): its creation, mount, growth and removal, and its subvolumes.
  *
  * The image is preallocated, because a full disk below a sparse one makes the whole pool read-only. An image that
  * exists is never formatted again. The pool stays mounted when kithd exits, since services go on using it.

@@ -3,7 +3,7 @@
 #include "backup/pool_set.h"
 #include "backup/subprocess.h"
 #include "daemon/lineage.h"
-#include "runtime/pool_layout.h"
+#include "runtime/storage_layout.h"
 
 #include <errno.h>
 #include <stdlib.h>

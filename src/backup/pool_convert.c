@@ -2,7 +2,7 @@
 
 #include "backup/local_copy.h"
 #include "os/file.h"
-#include "runtime/pool_layout.h"
+#include "runtime/storage_layout.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #ifndef KITH_BACKUP_POOL_PLAIN_H
 #define KITH_BACKUP_POOL_PLAIN_H
 /*
- * The pool of a host that cannot use btrfs: the same layout (runtime/pool_layout.h) in plain directories. Only pool.c
+ * The pool of a host that cannot use btrfs: the same layout (runtime/storage_layout.h) in plain directories. Only pool.c
  * decides whether it is used.
  *
  * Read-only snapshots share unchanged files by hard links. A writable one is a full copy. A tree gets and loses its

@@ -4,7 +4,6 @@
 #include "backup/tree_scan.h"
 #include "base/volume_names.h"
 #include "daemon/lineage.h"
-#include "runtime/pool_layout.h"
 #include "runtime/storage_layout.h"
 #include "wire/text.h"
 

@@ -1,7 +1,7 @@
 #ifndef KITH_BACKUP_POOL_SET_H
 #define KITH_BACKUP_POOL_SET_H
 /*
- * The directory of one copy set in the pool (runtime/pool_layout.h).
+ * The directory of one copy set in the pool (runtime/storage_layout.h).
  *
  * Names that start with a dot and end in one of the suffixes below are working files. They stand next to the volumes,
  * because btrfs renames only within a subvolume.

@@ -6,7 +6,6 @@
 #include "base/volume_names.h"
 #include "daemon/lineage.h"
 #include "os/file.h"
-#include "runtime/pool_layout.h"
 #include "runtime/storage_layout.h"
 
 #include <errno.h>

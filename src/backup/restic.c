@@ -1,6 +1,6 @@
 #include "backup/restic.h"
 
-#include "runtime/root_env.h"
+#include "runtime/procenv.h"
 #include "view/rfc3339.h"
 
 #include <errno.h>

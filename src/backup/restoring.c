@@ -4,7 +4,6 @@
 #include "backup/restic.h"
 #include "backup/secrets_file.h"
 #include "os/file.h"
-#include "runtime/pool_layout.h"
 #include "runtime/procenv.h"
 #include "runtime/storage_layout.h"
 #include "view/rfc3339.h"

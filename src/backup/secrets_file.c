@@ -1,7 +1,7 @@
 #include "backup/secrets_file.h"
 
 #include "base/base64.h"
-#include "base/label.h"
+#include "base/name_syntax.h"
 
 #include <jansson.h>
 #include <stdlib.h>

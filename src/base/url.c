@@ -31,3 +31,14 @@ struct bytes url_redact(struct bytes url, struct arena *mem)
         memcpy(text + scheme.len, rest.data, rest.len);
     return bytes_of(text, scheme.len + rest.len);
 }
+
+void hostport_print(struct buf *out, struct bytes host, uint32_t port)
+{
+    bool v6 = host.len > 0 && memchr(host.data, ':', host.len) != NULL;
+
+    if (port == 0)
+        buf_append(out, host.data, host.len);
+    else
+        buf_printf(out, v6 ? "[" BYTES_FMT "]:%u" : BYTES_FMT ":%u", BYTES_ARG(host),
+                   (unsigned)port);
+}

@@ -1,9 +1,13 @@
 #ifndef KITH_BASE_URL_H
 #define KITH_BASE_URL_H
-/* URLs in messages. User information and queries often contain passwords and signatures. */
+/* URLs as text (RFC 3986). */
 #include "base/arena.h"
+#include "base/buf.h"
 
-/* The URL or path without user information, query and fragment (RFC 3986, section 3). Allocated in `mem`. */
+/* For messages: the URL or path without user information, query and fragment, which often hold secrets. In `mem`. */
 struct bytes url_redact(struct bytes url, struct arena *mem);
+
+/* Appends HOST:PORT, with an IPv6 address in brackets (section 3.2.2). Port 0: only the host, without brackets. */
+void hostport_print(struct buf *out, struct bytes host, uint32_t port);
 
 #endif

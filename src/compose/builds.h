@@ -1,7 +1,34 @@
 #ifndef KITH_COMPOSE_BUILDS_H
 #define KITH_COMPOSE_BUILDS_H
-/* The key `build` of a service, as arguments that docker, podman and buildah have in common. */
+/*
+ * Whether the image of a service is pulled or built. The key `build` becomes arguments that docker, podman and buildah
+ * have in common.
+ */
+#include "compose/document.h"
 #include "compose/project.h"
+
+/* ---- pull policy ---- */
+
+/* The keys pull_policy and pull_refresh_after of a service. */
+
+enum pull_kind {
+    PULL_DEFAULT, /* none, or `build`: a service with `build` is built, any other is as PULL_MISSING */
+    PULL_MISSING,
+    PULL_NEVER,
+    PULL_REFRESH, /* the registry is asked when the digest is older than max_age_ms */
+    PULL_INVALID,
+};
+
+struct pull_policy {
+    enum pull_kind kind;
+    int64_t max_age_ms;
+};
+
+struct pull_policy pull_policy_of(const struct tree *service);
+
+/* ---- builds ---- */
+
+/* The key `build` of a service, as arguments that docker, podman and buildah have in common. */
 
 enum compose_building {
     BUILDING_REFUSED, /* the caller has no builder */

@@ -1,6 +1,6 @@
 #include "compose/deployment.h"
 
-#include "compose/pull_policy.h"
+#include "compose/builds.h"
 #include "wire/frame.h"
 #include "wire/image_reference.h"
 

@@ -1,6 +1,6 @@
 #include "compose/flat.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "compose/key_table.h"
 #include "compose/translation.h"
 #include "spec/keys/service_keys.h"

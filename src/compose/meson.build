@@ -17,7 +17,6 @@ kith_compose = static_library(
         'origin.c',
         'parse.c',
         'project.c',
-        'pull_policy.c',
         'scalars.c',
         'short_syntax.c',
         'standalone.c',

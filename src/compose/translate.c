@@ -1,6 +1,6 @@
 #include "compose/translation.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "compose/key_table.h"
 #include "spec/keys/service_keys.h"
 #include "wire/container_rules.h"

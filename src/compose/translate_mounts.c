@@ -2,7 +2,7 @@
  * states the rules. */
 #include "compose/translation.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "compose/scalars.h"
 
 #include <ctype.h>

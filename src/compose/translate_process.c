@@ -1,7 +1,7 @@
 /* What runs in the container: environment, arguments, health check and stop signal. */
 #include "compose/translation.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "spec/signals.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* How many instances run, where, in which order, and what happens when one exits. */
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "compose/translation.h"
 
 #include "spec/service_file.h"

@@ -1,6 +1,6 @@
 #include "compose/unseal.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 
 #include <string.h>
 

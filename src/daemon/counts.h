@@ -7,9 +7,26 @@
 #include "base/arena.h"
 #include "daemon/net/transport.h"
 #include "store/store.h"
+#include "wire/effect.h"
 
-/* Lists and names in mem. `store` may be NULL: then nothing is told about it. */
+/* Lists and names in mem. `store` may be NULL: then its counters are omitted. */
 void counts_take(struct event_counted *ret, const struct transport *t, const struct store *store,
                  struct arena *mem);
+
+/* ---- rates for the metrics history ---- */
+
+/*
+ * Adds the bytes that the peer's sockets sent and received to the metrics that the state machine reports to the
+ * history. Only the peer's thread knows them.
+ */
+
+struct gossip_metrics { /* zeroed: the first time gives no rates */
+    uint64_t in, out;
+    kith_time at_us;
+};
+
+/* `e` is EFFECT_METRICS; the list that it then has lies in mem. */
+struct effect gossip_metrics_add(struct gossip_metrics *g, const struct effect *e,
+                                 const struct transport *t, kith_time now_us, struct arena *mem);
 
 #endif

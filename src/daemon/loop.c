@@ -1,25 +1,28 @@
 #include "daemon/loop.h"
+
+#include "base/bytes.h"
 #include "daemon/acme/acme_actor.h"
 #include "daemon/actor_message.h"
 #include "daemon/alerts/alert_sender.h"
 #include "daemon/archivist.h"
 #include "daemon/counts.h"
 #include "daemon/logs/log_actor.h"
-#include "daemon/metrics/gossip_metrics.h"
-#include "daemon/net/unsent.h"
 #include "daemon/pid1.h"
 #include "daemon/shell_host.h"
 #include "daemon/shell_lookups.h"
-#include "daemon/system_down.h"
+#include "daemon/systemd.h"
 #include "daemon/telemetry/telemetry.h"
 #include "daemon/text_pages.h"
 #include "daemon/writer.h"
 #include "os/clock.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "peer/peer.h"
 #include "runtime/resolv_conf.h"
+
 #include <malloc.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -128,6 +131,21 @@ static void start_acme(struct loop *l)
 }
 
 /* These have a thread from their first use on. */
+/* EFFECT_EXPORT: saves the rows in DATA/unsent-TIME.txt for the operator. If that fails, they are lost. */
+static void unsent_write(const char *data, struct bytes text)
+{
+    struct buf path = {0};
+
+    buf_printf(&path, "%s/unsent-%lld.txt", data, (long long)(clock_wall_us() / KITH_SEC));
+    int r = file_write(buf_cstr(&path), text, 0600);
+    if (r == 0)
+        log_line(LOG_WARN_, "the rows that this host wrote before it was forgotten are saved in %s",
+                 buf_cstr(&path));
+    else
+        log_line(LOG_ERROR_, "cannot write %s: %s", buf_cstr(&path), strerror(-r));
+    buf_deinit(&path);
+}
+
 static void give_on_demand(struct loop *l, const struct effect *e)
 {
     if (e->kind == EFFECT_TELEMETRY || e->kind == EFFECT_PUSH_METRICS) {

@@ -9,15 +9,16 @@
  * other hosts.
  *
  * SIGTERM causes EVENT_STOP, and other hosts are notified of when this one is expected back. If everything on the host
- * exits with the daemon (pid1.h, system_down.h), the host also leaves. SIGINT causes EVENT_STOP with leave, and a
+ * exits with the daemon (pid1.h, systemd.h), the host also leaves. SIGINT causes EVENT_STOP with leave, and a
  * second SIGINT exits immediately.
  */
 #include "daemon/mesh/mesh_actor.h"
 #include "daemon/net/transport.h"
 #include "daemon/network/listener_watch.h"
 #include "daemon/network/network_actor.h"
-#include "daemon/notify.h"
+#include "daemon/systemd.h"
 #include "daemon/transfer/stream_actor.h"
+
 #include <czmq.h>
 
 #define LOOP_MEMBER_MAX  256 /* frames a turn, of each class */

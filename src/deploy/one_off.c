@@ -1,6 +1,6 @@
 #include "deploy/one_off.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "compose/translate.h"
 #include "spec/keys/service_keys.h"
 

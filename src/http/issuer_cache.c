@@ -1,7 +1,7 @@
 #include "http/issuer_cache.h"
 
-#include "base/label.h"
 #include "base/mem.h"
+#include "base/name_syntax.h"
 #include "http/worker.h"
 #include "oidc/issuer.h"
 #include "os/file.h"

@@ -1,7 +1,7 @@
 #include "image/image_artifact.h"
 
 #include "base/ipaddr.h"
-#include "base/relpath.h"
+#include "base/name_syntax.h"
 #include "os/curl_calls.h"
 #include "runtime/images.h"
 

@@ -1,6 +1,6 @@
 #include "image/image_files.h"
 
-#include "base/relpath.h"
+#include "base/name_syntax.h"
 #include "os/file.h"
 #include "wire/image_reference.h"
 

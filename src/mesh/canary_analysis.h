@@ -11,6 +11,7 @@
  * With few requests that needs a high error rate, such as 5 of 5. With hundreds, less than a tenth is enough.
  */
 #include "mesh/mesh.h"
+#include "mesh/requests.h"
 
 #define ARM_REQUESTS   20u /* too few to say what is usual */
 #define ARM_ERRORS     5u
@@ -23,5 +24,26 @@ uint64_t arm_errors_ppm(const struct mesh_arm *arm);
 bool arm_fails(const struct mesh_arm *arm, const struct mesh_arm *beside);
 /* A window is over: what was before counts half, but where that would leave less than ARM_KEPT. */
 void arm_fade(struct mesh_arm *arm);
+
+/* ---- rolling updates ---- */
+
+/*
+ * Evaluates a service's new version by its callers' results during a rolling update, because a health check may pass
+ * while every call fails. After at least ROLLOUT_REQUESTS responses, the version fails if its error rate is much higher
+ * (see above). That number equals two instances that are ejected after STANDING_ERRORS each: a single instance
+ * may be unhealthy for its own reasons, and the last of three should still run the previous version.
+ * src/control/placement/version_check.h decides what happens next.
+ *
+ * Only an instance's own responses count. That it is unreachable from this host says nothing about its version.
+ */
+
+#define ROLLOUT_REQUESTS 10u
+
+/* The version that is wanted; zero: nobody knows. */
+void rollouts_take(struct mesh_rollout *r, const struct ulid *version);
+void rollouts_note(struct mesh_rollout *r, const struct ulid *version, const struct request *what);
+void rollouts_evaluate(struct mesh_rollout *r);
+/* A window is over, as for trials. */
+void rollouts_fade(struct mesh_rollout *r);
 
 #endif

@@ -1,6 +1,6 @@
 #include "mesh/haproxy_access.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #include "mesh/haproxy_access.h"
 #include "mesh/haproxy_hold.h"
 #include "mesh/haproxy_marks.h"
-#include "mesh/haproxy_quote.h"
 #include "mesh/haproxy_stale.h"
 #include "mesh/haproxy_tls.h"
 #include "mesh/haproxy_trace.h"
@@ -30,6 +29,24 @@
 
 /* All headers of a message have to fit into one buffer. The reserve is for those that the ingress adds. */
 #define HEADERS "  tune.bufsize 65536\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
+
+void haproxy_quote(struct buf *out, struct bytes text)
+{
+    buf_byte(out, '"');
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+
+        if (c == '\n')
+            buf_str(out, "\\n");
+        else if (c == '"' || c == '\\' || c == '$')
+            buf_printf(out, "\\%c", c);
+        else if (c < ' ' || c == 0x7f)
+            buf_printf(out, "\\x%02x", c);
+        else
+            buf_byte(out, c);
+    }
+    buf_byte(out, '"');
+}
 
 static void write_backend_name(struct buf *out, const struct mesh_service *s, uint32_t trial)
 {

@@ -7,6 +7,7 @@
  * Each service has a frontend at its address and a backend, plus a backend for each canary (`traffic:`). HAProxy logs
  * one line for each completed request (requests.h). Connections to other hosts need the files of haproxy_tls.h.
  */
+#include "base/buf.h"
 #include "mesh/haproxy_ingress.h"
 #include "mesh/mesh.h"
 
@@ -40,5 +41,9 @@ void haproxy_server(struct buf *out, const struct mesh_service *s,
 /* What stands behind a server's name, but for its weight and limit. */
 void haproxy_server_options(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                             const struct mesh_server *server);
+
+/* Appends one word that HAProxy reads as exactly this text (configuration.txt, 2.2). Not for log formats, in which %
+ * has a meaning. */
+void haproxy_quote(struct buf *out, struct bytes text);
 
 #endif

@@ -1,7 +1,7 @@
 #include "mesh/haproxy_ingress.h"
 
+#include "mesh/haproxy_config.h"
 #include "mesh/haproxy_forwarded.h"
-#include "mesh/haproxy_quote.h"
 #include "wire/config_rules.h"
 #include "wire/ingress_names.h"
 

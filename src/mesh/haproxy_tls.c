@@ -1,8 +1,8 @@
 #include "mesh/haproxy_tls.h"
 
 #include "base/default_ports.h"
-#include "base/hostport.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "mesh/haproxy_access.h"
 #include "mesh/haproxy_hold.h"
 #include "mesh/haproxy_ingress.h"

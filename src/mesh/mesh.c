@@ -3,7 +3,7 @@
 #include "balance/draw.h"
 #include "base/ipaddr.h"
 #include "base/mem.h"
-#include "mesh/rollouts.h"
+#include "mesh/canary_analysis.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -51,7 +51,7 @@ struct mesh_server {
     uint32_t told_weight, told_limit;
 
     uint32_t bad_ppm;        /* the share of its answers that were errors, of late */
-    uint64_t failed;         /* by HAProxy's counters, see retries.h */
+    uint64_t failed;         /* by HAProxy's counters, see haproxy_stat.h */
     bool back;               /* it came back: what they count until now was before */
     uint64_t pace, standing; /* balance/pace.h, balance/standing.h */
     uint64_t busy_us;        /* its answers took so long together, since steering last settled */
@@ -69,7 +69,7 @@ struct mesh_arm {
     uint64_t took_us;
 };
 
-/* See rollouts.h. */
+/* See canary_analysis.h. */
 struct mesh_rollout {
     struct ulid version,
         former; /* the wanted one, and the last that many requests went to before */

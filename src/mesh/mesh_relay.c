@@ -1,6 +1,6 @@
 #include "mesh/mesh_relay.h"
 
-#include "base/hostport.h"
+#include "base/url.h"
 #include "mesh/haproxy_tls.h"
 #include "mesh/mesh.h"
 #include "mesh/refusals.h"

@@ -4,9 +4,9 @@
 #include "balance/standing.h"
 #include "base/default_ports.h"
 #include "mesh/canaries.h"
+#include "mesh/canary_analysis.h"
 #include "mesh/haproxy_tls.h"
 #include "mesh/mesh_traffic.h"
-#include "mesh/rollouts.h"
 #include "wire/text.h"
 
 void mesh_status_window(struct mesh *m)

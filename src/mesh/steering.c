@@ -4,8 +4,8 @@
 #include "balance/pace.h"
 #include "balance/standing.h"
 #include "mesh/canaries.h"
+#include "mesh/canary_analysis.h"
 #include "mesh/mesh_traffic.h"
-#include "mesh/rollouts.h"
 
 #define PART_OUT 3  /* at most one of so many endpoints is left out */
 #define SLOW     3u /* times as long as usual, and it gets nothing */

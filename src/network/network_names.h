@@ -34,4 +34,11 @@ struct bytes network_names_reverse(const struct network_plan *p, const struct pl
 void network_names_write_hosts(struct buf *out, const struct network_plan *p,
                                const struct plan_container *asker, size_t max_bytes);
 
+/* ---- additional hosts ---- */
+
+/* The lines of /etc/hosts for `run.hosts` of a container. */
+
+/* Appends a line for each address of "ADDR[:PORT],ADDR[:PORT]", as long as *out stays within max_bytes. */
+void hosts_text_add(struct buf *out, size_t max_bytes, struct bytes name, struct bytes addresses);
+
 #endif

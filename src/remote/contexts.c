@@ -1,6 +1,6 @@
 #include "remote/contexts.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "os/file.h"
 
 #include <dirent.h>

@@ -1,7 +1,7 @@
 #include "remote/port_check.h"
 
 #include "base/default_ports.h"
-#include "base/hostport.h"
+#include "base/url.h"
 #include "os/clock.h"
 #include "os/listen.h"
 #include "os/tcp.h"

@@ -1,7 +1,7 @@
 #include "remote/ssh.h"
 
-#include "base/hostport.h"
 #include "base/ipaddr.h"
+#include "base/url.h"
 #include "os/clock.h"
 #include "os/spawn.h"
 

@@ -4,7 +4,7 @@
 #include "runner/child.h"
 #include "runner/end.h"
 #include "runner/isolation.h"
-#include "runtime/root_env.h"
+#include "runtime/procenv.h"
 #include "runtime/rundir.h"
 #include <errno.h>
 #include <inttypes.h>

@@ -5,8 +5,8 @@
 #include "runner/fetch.h"
 #include "runner/handover.h"
 #include "runner/user.h"
-#include "runtime/pool_layout.h"
 #include "runtime/rundir.h"
+#include "runtime/storage_layout.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>

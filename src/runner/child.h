@@ -36,7 +36,7 @@ struct child_user {
     int groups_n;
 };
 
-/* By name, or as daemon/user_ids.h or base/own_user.h has it. 0, or 1 and *why says what is wrong. */
+/* By name, or as user_ids() or base/own_user.h has it. 0, or 1 and *why says what is wrong. */
 int child_find_user(const char *user, struct child_user *ret, char *why, size_t why_size);
 /* The user of an intent. */
 int child_user_of(const struct run_intent *intent, struct child_user *ret, char *why,

@@ -1,8 +1,8 @@
 #include "runner/files.h"
 
 #include "runtime/beneath.h"
-#include "runtime/pool_layout.h"
-#include "runtime/runfiles.h"
+#include "runtime/rundir.h"
+#include "runtime/storage_layout.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITH_RUN_FILES_H
 #define KITH_CMD_KITH_RUN_FILES_H
 /*
- * Writes a service's `files` (runtime/runfiles.h) into the instance's directory or container, before the start and
+ * Writes a service's `files` (runtime/rundir.h) into the instance's directory or container, before the start and
  * whenever kithd reports a change.
  *
  * Each file is written under a temporary name and renamed, so a reader sees either the previous or the new one,

@@ -1,6 +1,6 @@
 #include "runner/secrets.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "runner/child.h"
 #include "runner/isolation.h"
 #include "runner/tool.h"

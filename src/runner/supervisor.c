@@ -19,7 +19,6 @@
 #include "runtime/numa.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
-#include "runtime/runfiles.h"
 
 #include <errno.h>
 #include <fcntl.h>

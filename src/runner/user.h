@@ -1,7 +1,7 @@
 #ifndef KITH_CMD_KITH_RUN_USER_H
 #define KITH_CMD_KITH_RUN_USER_H
 /*
- * Resolves a user that kithd has not resolved (daemon/user_ids.h). That is rare: kithd is not root, is an earlier
+ * Resolves a user that kithd has not resolved (daemon/supervise/launcher.h). That is rare: kithd is not root, is an earlier
  * release, or the user does not exist. kith-run is linked statically, and NSS needs dynamic libraries, so this runs the
  * program `id`.
  */

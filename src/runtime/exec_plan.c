@@ -5,7 +5,6 @@
 #include "os/procfs.h"
 #include "runtime/init_call.h"
 #include "runtime/procenv.h"
-#include "runtime/root_env.h"
 #include "runtime/rundir.h"
 #include "runtime/runsecrets.h"
 

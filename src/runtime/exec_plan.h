@@ -20,7 +20,7 @@ struct exec_plan {
 /* False: the instance does not run. What is returned lies in mem. */
 bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, struct arena *mem);
 
-/* The environment of `kith-run check` for a program with these variables (root_env.h). `runner`: see RUNDIR_MOUNTS; 0:
+/* The environment of `kith-run check` for a program with these variables (procenv.h). `runner`: see RUNDIR_MOUNTS; 0:
  * none. */
 char **exec_plan_env(const struct exec_plan *p, const struct pair *service, uint32_t service_n,
                      uint32_t runner, struct arena *mem);

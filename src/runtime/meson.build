@@ -17,11 +17,8 @@ kith_runtime_sources = files(
     'portmap.c',
     'procenv.c',
     'resolv_conf.c',
-    'root_env.c',
     'rundir.c',
-    'runfiles.c',
     'runsecrets.c',
-    'pool_layout.c',
     'storage_layout.c',
 )
 kith_runtime_deps = [

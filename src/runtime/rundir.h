@@ -5,7 +5,7 @@
  *
  *     intent   kithd, synced before kith-run is started     struct run_intent
  *     lock     locked from before kith-run starts until it exits, through a descriptor that it inherits
- *     files    kithd, before the start and later            struct run_files, see runfiles.h
+ *     files    kithd, before the start and later            struct run_files, see below
  *     state    kith-run, once the process runs              struct run_state
  *     exit     kith-run, synced before it exits             struct run_exit
  *     told     kithd, before it sends the stop signal       empty
@@ -22,10 +22,10 @@
  */
 #include "base/arena.h"
 #include "base/buf.h"
+#include "runtime/procenv.h"
 #include "wire/gen/run.h"
 
 #include <inttypes.h>
-
 #include <sys/types.h>
 
 #define RUNDIR_PATH_MAX 4096
@@ -81,5 +81,24 @@ void rundir_clean(const char *dir);
 
 /* Removes a folder of files with all in it. */
 void rundir_remove(const char *dir);
+
+/* ---- configuration files ---- */
+
+/*
+ * The file `files` of a run directory: the contents of an instance's configuration files. kithd writes it
+ * before a start and on each change, and notifies kith-run with the signal RUNFILES_NEWS. kith-run writes the actual
+ * files.
+ */
+
+#define RUNFILES_NEWS 0 /* in place of a signal's number */
+
+/* Resolves what only the host knows in the texts, and writes it in `dir`, if that says something else. Commands are
+ * resolved when they run (exec_plan.h). NULL, or why it cannot be: with *ret_changed for want of this host. */
+const char *runfiles_put(const char *dir, const struct file_spec *files, uint32_t files_n,
+                         const struct procenv_directories *folders, bool *ret_changed,
+                         struct arena *mem);
+
+/* False: there are none. What *ret points to lies in mem. */
+bool runfiles_get(const char *dir, struct run_files *ret, struct arena *mem);
 
 #endif

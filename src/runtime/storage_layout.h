@@ -11,6 +11,8 @@
 #include "base/arena.h"
 #include "base/ulid.h"
 
+#include <sys/statvfs.h>
+
 #define STORAGE_VOLUME_FILES "data"
 #define STORAGE_BLOB_FILE    "blob"
 
@@ -23,5 +25,41 @@ char *storage_blob_path(struct arena *mem, const char *data, struct bytes digest
 
 /* Release 436b2a3 left images, containers and their data open to all users of the host. This closes them. */
 void storage_restrict(const char *data);
+
+/* ---- the pool ---- */
+
+/*
+ * Where a host stores volumes with standby copies (control/catalog/copy_rows.h). kith-backup writes all of it.
+ *
+ *     DATA/data/_pool.img             a btrfs file system; absent if DATA is on btrfs itself, or the pool is plain
+ *     DATA/data/_pool/                its mount point
+ *         SET/live-GENERATION/ID/     a writable subvolume, with a directory for each volume of the set
+ *         SET/snap/SNAPSHOT/d/        a complete read-only snapshot
+ *         SET/incoming/               a snapshot that is being received
+ *         SET/mirror/, SET/draft/     only in a plain pool (backup/pool_plain.h), which has the file .plain
+ *         replaced/REQUEST.SLOT/      the data that a restore has replaced
+ *     DATA/data/_volumes/ID           on the home, a symbolic link to the volume in the pool
+ *     DATA/data/SERVICE/0             the same for a data directory
+ *
+ * A plain process reaches its data directory through that link, so the pool, the sets and the generations have
+ * POOL_PASSAGE. Everything else in them is closed to other users.
+ */
+
+#define POOL_DIRECTORY   "_pool"
+#define POOL_IMAGE       POOL_DIRECTORY ".img"
+#define POOL_PASSAGE     0711
+#define POOL_LINK_PREFIX "../" POOL_DIRECTORY "/"
+
+/* The free space below which a pool is enlarged. */
+uint64_t pool_layout_headroom(const struct statvfs *pool);
+
+/* The target of a link into the pool, after POOL_LINK_PREFIX. In mem. NULL: the path is no such link. */
+const char *pool_layout_target(const char *path, struct arena *mem);
+
+/* The path in the pool if it is such a link, else the path itself: for callers that follow no other links. */
+const char *pool_layout_follow(const char *path, struct arena *mem);
+
+/* Removes the path if it is such a link. The data stay in the pool. */
+void pool_layout_unlink(const char *path);
 
 #endif

@@ -10,6 +10,7 @@
 #include "sim/sim_jobs.h"
 #include "sim/sim_leases.h"
 #include "state/hash.h"
+#include "wire/trace.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "spec/service_check.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "base/variables.h"
 #include "spec/keys/artifact_keys.h"
 #include "spec/keys/container_keys.h"

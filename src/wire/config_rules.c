@@ -1,6 +1,6 @@
 #include "wire/config_rules.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "base/subject.h"
 #include "wire/ingress_names.h"
 

@@ -1,9 +1,7 @@
 #include "wire/container_rules.h"
 
 #include "base/capabilities.h"
-#include "base/label.h"
-#include "base/relpath.h"
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "base/volume_names.h"
 #include "wire/image_reference.h"
 

@@ -1,15 +1,13 @@
 #include "wire/effect.h"
 
 #include "base/mem.h"
-#include "wire/frame.h"
-#include "wire/print.h"
 
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-/* ---- lists ---- */
+/* ---- copies ---- */
 
 static struct bytes put_at(uint8_t **at, struct bytes b)
 {
@@ -88,44 +86,6 @@ struct lookup_member lookup_member_copy(struct arena *mem, const struct lookup_m
 
     wire_copy(mem, &lookup_member_struct, &copy, m);
     return copy;
-}
-
-/* ---- traces ---- */
-
-static void print_frame(struct buf *out, const struct effect *effect)
-{
-    switch (effect->kind) {
-    case EFFECT_SEND:
-        buf_printf(out, BYTES_FMT " ", BYTES_ARG(effect->send.uri));
-        frame_print(out, effect->send.frame);
-        break;
-    case EFFECT_REPLY:
-        buf_printf(out, "%llu ", (unsigned long long)effect->reply.route);
-        frame_print(out, effect->reply.frame);
-        break;
-    default:
-        frame_print(out, effect->publish);
-    }
-}
-
-void effect_print(struct buf *out, const struct effect *effect)
-{
-    buf_str(out, effect_kinds[effect->kind].name);
-    if (effect->wait != 0)
-        buf_printf(out, " (after store %llu)", (unsigned long long)effect->wait);
-    buf_byte(out, ' ');
-    if (effect->kind <= EFFECT_PUBLISH)
-        print_frame(out, effect);
-    else
-        wire_print(out, effect_kinds[effect->kind].table, &effect->send);
-}
-
-void effect_encode(struct buf *out, const struct effect *effect)
-{
-    buf_byte(out, (uint8_t)effect->kind);
-    for (int shift = 56; shift >= 0; shift -= 8)
-        buf_byte(out, (uint8_t)(effect->wait >> shift));
-    wire_write(out, effect_kinds[effect->kind].table, &effect->send);
 }
 
 /* ---- the list as a whole ---- */

@@ -8,7 +8,7 @@
  */
 #include "control/catalog/spec_fields.h"
 #include "control/commands/validate_network.h"
-#include "network/hosts_text.h"
+#include "network/network_names.h"
 #include "network/network_range.h"
 #include "network/ruleset.h"
 #include "os/file.h"

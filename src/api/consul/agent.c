@@ -1,9 +1,12 @@
-/* Consul's agent: what is registered with this peer. */
+/* Consul's agent API: the services and checks that are registered with this host. */
+#include "api/consul/body.h"
 #include "api/consul/consul.h"
 #include "api/consul/shape.h"
 #include "api/consul/wanted.h"
 #include "base/json_writer.h"
 #include "wire/shown.h"
+
+/* ---- queries ---- */
 
 /* Writes what is of an instance, each with its ID before it. */
 typedef void own_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
@@ -135,4 +138,41 @@ void consul_agent_checks(struct exchange *x)
     json_open(out, '{');
     write_host_checks(out, x, filter);
     each_own(x, write_own_checks, filter);
+}
+
+/* ---- registration ---- */
+
+static void done(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    (void)kind;
+    (void)payload;
+    answer_text(x, "text/plain; charset=utf-8", "");
+}
+
+void consul_service_register(struct exchange *x)
+{
+    struct register_endpoint request;
+    struct buf question = {0};
+    const char *why;
+
+    if (consul_read_service(&request, buf_bytes(&x->body), &x->mem, &why)) {
+        answer_error(x, 400, "bad_request", "%s", why);
+        return;
+    }
+    request.add = !target_flag(&x->target, "replace-existing-checks");
+    register_endpoint_encode(&question, &request);
+    exchange_ask(x, WIRE_REGISTER_ENDPOINT, question, done);
+}
+
+void consul_service_deregister(struct exchange *x)
+{
+    struct deregister_endpoint request = {.name = x->match.args[0]};
+    struct buf question = {0};
+
+    if (request.name.len > DEREGISTER_ENDPOINT_NAME_MAX) {
+        answer_error(x, 404, "not_found", "there is no service with this ID");
+        return;
+    }
+    deregister_endpoint_encode(&question, &request);
+    exchange_ask(x, WIRE_DEREGISTER_ENDPOINT, question, done);
 }

@@ -20,8 +20,6 @@ void consul_catalog_services(struct exchange *x);
 void consul_catalog_service(struct exchange *x);
 void consul_catalog_nodes(struct exchange *x);
 void consul_catalog_node_services(struct exchange *x);
-/* Those of its instances that are in a service mesh, or reached by a gateway: none ever is. */
-void consul_no_mesh(struct exchange *x);
 void consul_catalog_datacenters(struct exchange *x);
 void consul_agent_self(struct exchange *x);
 void consul_agent_version(struct exchange *x);
@@ -81,6 +79,5 @@ void consul_catalog_deregister(struct exchange *x);
 
 /* What there is none of here: answered with words, whatever the method. */
 void consul_no_acl(struct exchange *x);
-void consul_absent(struct exchange *x);
 
 #endif

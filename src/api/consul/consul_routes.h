@@ -3,6 +3,8 @@
 /* The routes of Consul's API that Kith serves, and those that it rejects with an explanation. */
 #include "http/route.h"
 
+/* ---- the routes ---- */
+
 extern const struct route_table consul_routes;
 
 #endif

@@ -1,7 +1,6 @@
 # Consul's API for discovery and keys.
 kith_api_consul_sources = files(
     'consul_peers.c',
-    'absent.c',
     'acl.c',
     'acl_roles.c',
     'acl_tokens.c',
@@ -32,7 +31,6 @@ kith_api_consul_sources = files(
     'traits.c',
     'txn.c',
     'wanted.c',
-    'write.c',
 )
 kith_api_consul_deps = [
     kith_base_dep, kith_http_dep, kith_os_dep, kith_query_dep, kith_store_dep, kith_view_dep, kith_wire_dep, jansson,

@@ -7,7 +7,7 @@
 #include "api/v1/compose_request.h"
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "compose/deployment.h"
 #include "compose/model_json.h"
 #include "http/http_auth.h"

@@ -10,7 +10,6 @@ kith_api_v1_sources = files(
     'compose_request.c',
     'flag_values.c',
     'flags.c',
-    'heals.c',
     'history.c',
     'logs.c',
     'look.c',

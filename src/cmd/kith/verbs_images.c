@@ -1,5 +1,5 @@
 /* `kith images` and `kith images login`. */
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "cmd/kith/access/secrets.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/verbs.h"

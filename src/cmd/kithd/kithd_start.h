@@ -4,7 +4,7 @@
  * state. */
 #include "api/dns/dns.h"
 #include "cmd/kithd/kithd_flags.h"
-#include "daemon/alerts/remediator.h"
+#include "daemon/alerts/alert_sender.h"
 #include "daemon/loop.h"
 #include "daemon/metrics/recorder.h"
 #include "daemon/network/network_actor.h"

@@ -1,7 +1,7 @@
 #include "control/access/access_requests.h"
 
 #include "auth/access_text.h"
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "control/access/bus_holders.h"
 #include "control/common/reply.h"
 #include "control/federation/bridge_permissions.h"

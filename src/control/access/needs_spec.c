@@ -3,7 +3,7 @@
 #include "control/access/required_permissions.h"
 
 #include "base/capabilities.h"
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "control/catalog/own_users.h"
 #include "control/catalog/spec_fields.h"
 #include "control/commands/revise.h"

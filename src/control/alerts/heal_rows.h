@@ -10,7 +10,7 @@
  * A subject has one row for all of its problems, under an id that every host derives in the same way. So two workflows
  * never act on the same slot.
  */
-#include "state/resting.h"
+#include "state/cordon_rows.h"
 #include "state/state.h"
 #include "state/turn.h"
 #include "wire/gen/heal.h"

@@ -8,12 +8,11 @@
  * signed (audit/audit_head.h). It becomes a line itself, and this host's row of table audit_head, of which other hosts
  * keep some versions (witness.h).
  *
- * See control/access/recording.h for the content of a line, audit_refusals.h for the rate limit on refusals, outflow.h
- * for what crosses bridges, and breaks.h for logs that have lost lines.
+ * See control/access/recording.h for the content of a line, audit_refusals.h for the rate limit on refusals, and
+ * outflow.h for what crosses bridges.
  */
 #include "audit/audit_head.h"
 #include "control/audit/audit_refusals.h"
-#include "control/audit/breaks.h"
 #include "control/audit/outflow.h"
 #include "control/audit/witness.h"
 #include "state/members.h"

@@ -11,8 +11,10 @@
  * lines: the log was restored from a copy, or truncated. Such a head is evidence, and is never thinned out.
  */
 #include "audit/audit_head.h"
+#include "base/time.h"
 #include "state/state.h"
 #include "state/turn.h"
+#include "wire/gen/audit.h"
 
 #define WITNESS_HEADS  24u
 #define WITNESS_PROOFS 8u /* of these; the earliest ones stay */
@@ -34,5 +36,24 @@ struct audit_heads witness_heads(const struct witness *w, const struct ulid *nod
                                  struct arena *mem);
 /* Logs of which nothing has come since then. */
 void witness_forget(struct witness *w, struct turn *t, int64_t before_ms);
+
+/* ---- recent breaks ---- */
+
+/*
+ * The audit logs that were recently found to have lost lines, by a host that holds their heads (witness.h) or by their
+ * own host. Every host publishes the breaks that it knows with its head, so that they reach the host that evaluates
+ * alerts.
+ */
+
+#define BREAKS_KEPT (24 * KITH_HOUR) /* the alert lasts so long; the proof stays for longer */
+
+struct breaks { /* a zeroed one is valid and empty */
+    struct audit_break items[AUDIT_HEAD_ROW_BREAKS_MAX_ITEMS];
+    uint32_t count;
+};
+
+bool breaks_is_recent(const struct audit_break *one, kith_time wall_us);
+/* Adds those that are recent as far as there is room, one for each host, and drops those that are so no longer. */
+void breaks_add(struct breaks *b, const struct audit_break *more, uint32_t n, kith_time wall_us);
 
 #endif

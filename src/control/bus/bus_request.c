@@ -1,7 +1,7 @@
 #include "control/bus/bus_request.h"
 
 #include "auth/bus_keys.h"
-#include "base/hostport.h"
+#include "base/url.h"
 #include "control/bus/bus_service.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/service_status.h"

@@ -1,6 +1,6 @@
 #include "control/catalog/restore_drill.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "control/catalog/backup_rows.h"
 
 #include <string.h>

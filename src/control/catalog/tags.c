@@ -1,6 +1,6 @@
 #include "control/catalog/tags.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 
 bool tags_are_said(const struct service_spec *spec)
 {

@@ -1,6 +1,6 @@
 #include "control/catalog/values.h"
 
-#include "base/hostport.h"
+#include "base/url.h"
 #include "base/variables.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/slot_addresses.h"

@@ -1,7 +1,7 @@
 #include "control/commands/deploy.h"
 
 #include "base/ascii.h"
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "control/commands/desire.h"
 #include "control/commands/spec_claims.h"
 #include "control/commands/stay.h"

@@ -3,7 +3,7 @@
 #include "base/plant.h"
 #include "control/catalog/realm_rows.h"
 #include "control/control_internal.h"
-#include "state/drained.h"
+#include "state/cordon_rows.h"
 #include "state/hash.h"
 #include "state/journal.h"
 #include "state/merge.h"

@@ -6,10 +6,9 @@
 #include "control/commands/draft.h"
 #include "control/commands/stay.h"
 #include "control/control_internal.h"
-#include "state/drained.h"
+#include "state/cordon_rows.h"
 #include "state/journal.h"
 #include "state/merge.h"
-#include "state/resting.h"
 #include "wire/frame.h"
 
 /* ---- the copy ---- */

@@ -6,7 +6,7 @@
 #include "control/control_internal.h"
 #include "control/host/handing.h"
 #include "control/placement/hold.h"
-#include "state/resting.h"
+#include "state/cordon_rows.h"
 #include "wire/gen/heal.h"
 
 static bool refuse(struct draft *r, struct bytes service, const char *why)

@@ -1,7 +1,7 @@
 #include "control/commands/rename.h"
 
 #include "auth/access_text.h"
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/name_rules.h"
 #include "control/catalog/realm_rows.h"

@@ -6,7 +6,7 @@
 #include "control/control_internal.h"
 #include "control/host/data_dirs.h"
 #include "control/placement/hold.h"
-#include "state/drained.h"
+#include "state/cordon_rows.h"
 #include "state/journal.h"
 
 #include <string.h>

@@ -1,7 +1,6 @@
 #include "control/commands/validate.h"
 
-#include "base/label.h"
-#include "base/relpath.h"
+#include "base/name_syntax.h"
 #include "base/variables.h"
 #include "control/catalog/bus.h"
 #include "control/catalog/mentions.h"

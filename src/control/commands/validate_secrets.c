@@ -1,8 +1,7 @@
 #include "control/commands/validate_secrets.h"
 
 #include "base/backup_target.h"
-#include "base/label.h"
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 
 static bool vet_use(const struct state *state, const struct secret_use *use, struct buf *why)
 {

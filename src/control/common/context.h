@@ -9,12 +9,11 @@
 #include "control/catalog/catalog.h"
 #include "control/catalog/mesh_addresses.h"
 #include "control/common/confirm.h"
+#include "control/common/cordon.h"
 #include "control/common/counters.h"
 #include "control/common/data_lock.h"
-#include "control/common/drains.h"
 #include "control/common/hostaddr.h"
 #include "control/common/pool_access.h"
-#include "control/common/quarantine.h"
 #include "control/common/zones.h"
 #include "pki/keys.h"
 

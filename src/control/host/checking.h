@@ -13,7 +13,7 @@
  * version with a wrong liveness check affects one instance and is rolled back.
  *
  * A ready instance is reported as unhealthy while it waits for a dependency (host_needs.h), and while it is damped
- * (flap.h) and another instance serves: a flapping instance is better than none.
+ * (backoff.h) and another instance serves: a flapping instance is better than none.
  */
 #include "control/common/context.h"
 

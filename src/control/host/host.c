@@ -8,7 +8,6 @@
 #include "control/host/disk_limit.h"
 #include "control/host/exits.h"
 #include "control/host/fencing.h"
-#include "control/host/fetching.h"
 #include "control/host/handing.h"
 #include "control/host/host_needs.h"
 #include "control/host/host_order.h"

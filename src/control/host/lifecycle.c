@@ -11,8 +11,8 @@
 #include "control/host/draining.h"
 #include "control/host/exits.h"
 #include "control/host/fencing.h"
-#include "control/host/fetching.h"
 #include "control/host/launch.h"
+#include "control/host/local.h"
 #include "control/host/log_source.h"
 #include "control/host/mounting.h"
 #include "control/host/rebind.h"
@@ -205,6 +205,16 @@ static void not_started(struct locals *locals, struct context *c, struct turn *t
         exits_again(locals, c, t, i, buf_cstr(&how));
     }
     buf_deinit(&how);
+}
+
+/* EVENT_STARTED says that it waits. */
+static void fetching_say(struct context *c, struct turn *t, struct local *i,
+                         const struct event_started *e)
+{
+    if (i->fetching == FETCHING_NOT)
+        i->fetching = FETCHING;
+    local_say(i, BYTES_FMT, BYTES_ARG(e->why));
+    local_write(c, t, i);
 }
 
 void lifecycle_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
@@ -403,4 +413,28 @@ kith_time lifecycle_deadline(const struct local *i)
     if (i->phase == PHASE_ENDING)
         return i->tell_us ? i->tell_us : i->kill_us;
     return i->phase == PHASE_UP ? checking_deadline(i) : KITH_NEVER;
+}
+
+/* ---- waiting for an image ---- */
+
+#define SIGNAL_KILL 9
+
+void fetching_end(struct turn *t, struct local *i)
+{
+    if (i->fetching != FETCHING)
+        return;
+    i->fetching = FETCHING_ENDS;
+    lifecycle_signal(t, &i->id, SIGNAL_KILL);
+}
+
+void fetching_review(struct context *c, struct turn *t, struct local *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+    if (i->fetching == FETCHING && !i->proven && spec &&
+        (!bytes_equal(spec->container.image, i->spec->container.image) ||
+         !bytes_equal(spec->artifact.url, i->spec->artifact.url) ||
+         !bytes_equal(spec->artifact.sha256, i->spec->artifact.sha256)))
+        fetching_end(t, i);
 }

@@ -50,4 +50,18 @@ void lifecycle_signal(struct turn *t, const struct ulid *id, int signal);
 void lifecycle_clean(struct turn *t,
                      const struct ulid *id); /* after what is written in this step is stored */
 
+/* ---- waiting for an image ---- */
+
+/*
+ * An instance whose image or artifact is being fetched. Its start was requested but has not completed, which may take
+ * minutes. So it reports its progress, and can be cancelled.
+ */
+
+struct local;
+
+/* It is not to start any more. The answer comes as for any start that fails. */
+void fetching_end(struct turn *t, struct local *i);
+/* The same when its service is to run another one by now. */
+void fetching_review(struct context *c, struct turn *t, struct local *i);
+
 #endif

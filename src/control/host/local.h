@@ -4,12 +4,11 @@
  * The host's own record of a local instance. It has more than the instance's row, which is derived from it.
  */
 #include "control/catalog/values.h"
+#include "control/host/backoff.h"
 #include "control/host/check_log.h"
-#include "control/host/flap.h"
 #include "control/host/health.h"
 #include "control/host/listening.h"
 #include "control/host/ports.h"
-#include "control/host/restart.h"
 #include "control/host/uptime.h"
 #include "network/network_range.h"
 #include "state/turn.h"
@@ -25,7 +24,7 @@ enum phase {
     PHASE_ENDING, /* told to end */
 };
 
-/* The image of its container, see fetching.h. */
+/* The image of its container, see lifecycle.h. */
 enum fetching { FETCHING_NOT, FETCHING, FETCHING_ENDS };
 
 /* Its process was given another address than its host has now, see rebind.h. */

@@ -4,7 +4,6 @@
 #include "control/host/rebind.h"
 #include "control/network/attachment.h"
 #include "control/network/network.h"
-#include "network/hosts_text.h"
 #include "network/network_names.h"
 
 #define HOSTS_FILE   "/etc/hosts"

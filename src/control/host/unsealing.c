@@ -1,6 +1,6 @@
 #include "control/host/unsealing.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "control/secrets/sealing.h"
 #include "control/stacks/bundles.h"
 

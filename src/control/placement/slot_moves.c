@@ -2,7 +2,7 @@
 
 #include "base/hlc.h"
 #include "control/catalog/versions.h"
-#include "state/drained.h"
+#include "state/cordon_rows.h"
 #include "wire/text.h"
 
 static struct placement_move move_of(const struct placement_row *row, int64_t at_ms)

@@ -1,13 +1,13 @@
 #include "control/requests/backup_requests.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "control/catalog/restore_drill.h"
 #include "control/catalog/service_status.h"
+#include "control/common/reply.h"
 #include "control/placement/backup_scope.h"
 #include "control/secrets/sealing.h"
 #include "control/storage/backup_list.h"
 #include "control/storage/backup_orders.h"
-#include "control/storage/waiter.h"
 #include "wire/frame.h"
 #include "wire/text.h"
 

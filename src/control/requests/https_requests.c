@@ -1,6 +1,6 @@
 #include "control/requests/https_requests.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "control/common/reply.h"
 #include "control/https/certificate_status.h"
 #include "control/https/certificate_store.h"

@@ -1,6 +1,6 @@
 #include "control/requests/telemetry_requests.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "control/catalog/service_status.h"
 #include "control/catalog/telemetry_rows.h"
 #include "control/common/reply.h"

@@ -11,10 +11,38 @@
  *   up     immediately, without a rate limit, for the highest load that is expected until new instances could serve
  *   down   to the highest desired count of the last SCALE_CALM, if that saves at least 10 %
  *   turns  from growing to shrinking: SCALE_TURNS a day, then the service stays large. That trades cost for stability
- *   to 0   after the idle timeout of scale_gaps.h without a call; this does not count as a turn
+ *   to 0   after the idle timeout of scale_gaps_idle() without a call; this does not count as a turn
  */
-#include "control/scaling/scale_gaps.h"
+#include "base/time.h"
 #include "wire/gen/service.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* ---- the idle timeout ---- */
+
+/*
+ * Chooses the idle timeout of a service, by what each candidate would have cost in the past gaps between calls. An idle
+ * instance costs its idle time. A cold start for a call costs SCALE_GAPS_COLD, or six times that if users wait for it.
+ * The timeout with the lowest total wins; older gaps have less weight. Until enough gaps are known, the timeout is
+ * SCALE_GAPS_FIRST. Pure.
+ */
+
+#define SCALE_GAPS_FIRST  (10 * KITH_MIN)
+#define SCALE_GAPS_COLD   (10 * KITH_MIN)
+#define SCALE_GAPS_LEAST  (1 * KITH_MIN) /* shorter ones cost the same whatever is done */
+#define SCALE_GAPS_KNOWN  10u
+#define SCALE_GAPS_CHOICE 13u
+
+struct scale_gaps { /* a zeroed one knows nothing */
+    int64_t cost_ms[SCALE_GAPS_CHOICE];
+    uint32_t count;
+};
+
+/* KITH_NEVER: it is not to end. */
+kith_time scale_gaps_idle(const struct scale_gaps *g);
+
+/* ---- the number of instances ---- */
 
 #define SCALE_CALM  (5 * KITH_MIN)
 #define SCALE_TURNS 8u

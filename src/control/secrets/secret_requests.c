@@ -1,6 +1,6 @@
 #include "control/secrets/secret_requests.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "control/catalog/certificate_rows.h"
 #include "control/catalog/telemetry_rows.h"
 #include "control/common/reply.h"

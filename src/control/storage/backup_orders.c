@@ -1,6 +1,6 @@
 #include "control/storage/backup_orders.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "control/catalog/spec_fields.h"
 #include "control/secrets/sealing.h"
 

@@ -7,7 +7,7 @@
  * Shipped files have BLOBS_COPIES copies on live hosts, so that a service can fail over with them. A transient blob
  * only seeds a volume and has one. A host deletes its copy once nothing has referred to it for some time.
  */
-#include "control/storage/waiter.h"
+#include "control/common/reply.h"
 #include "wire/gen/service.h"
 #include "wire/gen/volume.h"
 

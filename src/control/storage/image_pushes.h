@@ -8,7 +8,7 @@
  *     push_image    the host verifies and unpacks them, and the tag moves (pushed_tags.h)
  *     get_pushed    until a second host has the image (image_copies.h)
  */
-#include "control/storage/waiter.h"
+#include "control/common/reply.h"
 
 #define IMAGE_PUSHES_COPIES       2u
 #define IMAGE_PUSHES_REQUESTS_MAX 16u /* that wait for the disk */

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_IMAGE_TAGS_H
 #define KITH_CONTROL_IMAGE_TAGS_H
 /* Message resolve_images: this host looks up tags for a client, with `kith-image resolve` (image/image_resolve.h). */
-#include "control/storage/waiter.h"
+#include "control/common/reply.h"
 
 #define IMAGE_TAGS_REQUESTS_MAX 16u
 

@@ -5,7 +5,6 @@
 #include "control/catalog/snapshot_rows.h"
 #include "control/common/reply.h"
 #include "control/storage/snapshot_home.h"
-#include "control/storage/waiter.h"
 #include "wire/text.h"
 
 struct snapshot_wait {

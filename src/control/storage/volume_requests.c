@@ -9,7 +9,6 @@
 #include "control/storage/copy_work.h"
 #include "control/storage/volume_clone.h"
 #include "control/storage/volume_move.h"
-#include "control/storage/waiter.h"
 
 #include <stdarg.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #include "os/file.h"
 #include "pki/keys.h"
 #include "runtime/beneath.h"
-#include "runtime/root_env.h"
+#include "runtime/procenv.h"
 #include "runtime/rundir.h"
 
 #include <errno.h>

@@ -1,13 +1,13 @@
 #include "daemon/acme/name_check.h"
 
 #include "base/base64.h"
-#include "base/hostport.h"
 #include "base/ipaddr.h"
+#include "base/url.h"
 #include "daemon/acme/pem.h"
 #include "daemon/supervise/launcher.h"
 #include "os/clock.h"
 #include "os/listen.h"
-#include "runtime/root_env.h"
+#include "runtime/procenv.h"
 #include "store/identity.h"
 
 #include <errno.h>

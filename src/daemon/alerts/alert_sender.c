@@ -1,4 +1,5 @@
 #include "daemon/alerts/alert_sender.h"
+
 #include "base/mem.h"
 #include "daemon/actor_message.h"
 #include "daemon/transfer/program.h"
@@ -7,6 +8,7 @@
 #include "os/log.h"
 #include "view/view_alerts.h"
 #include "wire/text.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -184,6 +186,27 @@ static void on_hook_ended(void *arg, int status, const char *why)
              status < 0 ? "was killed by signal" : "exited with status", abs(status));
     m->program.said[0] = '\0';
     on_mended(m, status, text);
+}
+
+/* False: it cannot be done here, with the reason in *ret_why. What the plan points to is in mem. */
+static bool remediator_plan(const struct remediator_config *config, const struct effect_mend *e,
+                            struct program_plan *ret, const char **ret_why, struct arena *mem)
+{
+    *ret = (struct program_plan){0};
+    if (e->hook && config->hook == NULL) {
+        *ret_why = "its kithd has no --hook";
+        return false;
+    }
+    if (e->hook) {
+        ret->argv[0] = config->hook;
+        ret->argv[1] = arena_str(mem, e->flow);
+        ret->argv[2] = arena_str(mem, e->subject);
+    } else {
+        ret->argv[0] = config->kith_run;
+        ret->argv[1] = "clean";
+        ret->argv[2] = config->data;
+    }
+    return true;
 }
 
 static void mend(struct message *m, const struct effect_mend *e)

@@ -8,14 +8,22 @@
  *     alertmanager  the same, to its API v2
  *     mail          through the host's own `sendmail`, which accepts the mail or reports an error
  *
- * It also runs remediation steps (remediator.h).
+ * It also runs the remediation steps that are local to a host, each as a separate program:
+ *
+ *     clean   kith-run clean DATA, see runner/clean.h. The first line of its standard error is the step's result
+ *     hook    HOOK FLOW SUBJECT, if the daemon has a hook. Exit status 0 is success, and its output is only logged
  *
  * Takes jobs (actor_message.h): EFFECT_NOTIFY, EFFECT_REMEDIATE. Sends reports: EVENT_NOTIFIED or EVENT_REMEDIATED, one
  * for each.
  */
 #include "base/time.h"
-#include "daemon/alerts/remediator.h"
+
 #include <czmq.h>
+
+struct remediator_config { /* all borrowed */
+    const char *data, *kith_run;
+    const char *hook; /* NULL: none */
+};
 
 #define ALERT_SENDER_MAX  8u /* at a time: there are no more receivers */
 #define ALERT_SENDER_TIME (30 * KITH_SEC)

@@ -1,6 +1,6 @@
 #include "daemon/logs/log_socket.h"
 
-#include "base/hostport.h"
+#include "base/url.h"
 #include "os/clock.h"
 #include "os/resolve.h"
 #include "os/tcp.h"

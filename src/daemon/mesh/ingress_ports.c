@@ -1,6 +1,6 @@
 #include "daemon/mesh/ingress_ports.h"
 
-#include "base/hostport.h"
+#include "base/url.h"
 #include "os/listen.h"
 #include "os/log.h"
 

@@ -10,7 +10,6 @@
 #include "os/tcp.h"
 #include "runtime/exec_plan.h"
 #include "runtime/procenv.h"
-#include "runtime/root_env.h"
 #include "wire/text.h"
 #include <poll.h>
 #include <signal.h>

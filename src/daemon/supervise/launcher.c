@@ -1,10 +1,16 @@
 #include "daemon/supervise/launcher.h"
+
+#include "base/buf.h"
 #include "os/spawn.h"
 #include "runtime/rundir.h"
 #include "runtime/runsecrets.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
 #include <signal.h>
+#include <stdio.h>
 #include <unistd.h>
 
 static int launch(struct launched *l, struct spawn_plan *plan)
@@ -66,4 +72,28 @@ int launcher_joined(struct launched *ret, char *const argv[], char *const env[],
         .argv = SPAWN_ARGV(argv), .env = env, .fds = {fds[0], fds[1], fds[2]}, .fds_n = 3};
     *ret = (struct launched){.report_fd = -1};
     return launch(ret, &plan);
+}
+
+/* ---- users ---- */
+
+#define GROUPS_MAX 64
+#define ROOM       16384 /* for what NSS says of a user */
+
+struct bytes user_ids(struct arena *mem, struct bytes name)
+{
+    const char *user = arena_str(mem, name);
+    char *room = arena_alloc(mem, ROOM);
+    struct passwd found, *p = NULL;
+    gid_t groups[GROUPS_MAX];
+    int n = GROUPS_MAX;
+    struct buf text = {0};
+    if (geteuid() != 0 || getpwnam_r(user, &found, room, ROOM, &p) != 0 || p == NULL ||
+        getgrouplist(user, p->pw_gid, groups, &n) < 0)
+        return (struct bytes){0};
+    buf_printf(&text, "%u:%u:", (unsigned)p->pw_uid, (unsigned)p->pw_gid);
+    for (int i = 0; i < n; i++)
+        buf_printf(&text, "%s%u", i > 0 ? "," : "", (unsigned)groups[i]);
+    struct bytes ids = arena_bytes(mem, buf_bytes(&text));
+    buf_deinit(&text);
+    return ids;
 }

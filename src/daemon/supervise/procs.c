@@ -4,7 +4,6 @@
 #include "daemon/actor_message.h"
 #include "daemon/logs/log_retention.h"
 #include "daemon/supervise/launcher.h"
-#include "daemon/user_ids.h"
 #include "daemon/zoneinfo.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -12,7 +11,6 @@
 #include "runtime/confine.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
-#include "runtime/runfiles.h"
 #include "runtime/runsecrets.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -2,9 +2,7 @@
 #include "daemon/supervise/procs_internal.h"
 #include "os/log.h"
 #include "runtime/container.h"
-#include "runtime/pool_layout.h"
 #include "runtime/rundir.h"
-#include "runtime/runfiles.h"
 #include "runtime/storage_layout.h"
 
 #include <errno.h>

@@ -9,7 +9,6 @@
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "runtime/pool_layout.h"
 #include "runtime/storage_layout.h"
 
 #include <bsd/sys/queue.h>

@@ -1,7 +1,7 @@
 #include "daemon/transfer/pool_watch.h"
 
 #include "os/clock.h"
-#include "runtime/pool_layout.h"
+#include "runtime/storage_layout.h"
 #include "wire/gen/backup.h"
 #include "wire/gen/copy.h"
 

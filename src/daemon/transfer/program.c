@@ -2,7 +2,7 @@
 
 #include "base/own_user.h"
 #include "os/spawn.h"
-#include "runtime/root_env.h"
+#include "runtime/procenv.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,9 +4,8 @@
 #include "gossip/membership/distance.h"
 #include "gossip/membership/seeds.h"
 
-#include "state/drained.h"
+#include "state/cordon_rows.h"
 #include "state/loads.h"
-#include "state/resting.h"
 #include "state/votes.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "spec/keys/file_keys.h"
 
-#include "base/relpath.h"
+#include "base/name_syntax.h"
 #include "base/variables.h"
 #include "spec/signals.h"
 

@@ -1,6 +1,6 @@
 #include "spec/keys/secret_keys.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "spec/yaml_write.h"
 
 /* What stands in the wrong place here may well be the value itself: no message repeats it. */

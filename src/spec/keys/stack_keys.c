@@ -1,6 +1,6 @@
 #include "spec/keys/stack_keys.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "spec/yaml_write.h"
 
 #include <ctype.h>

@@ -1,6 +1,6 @@
 #include "compose/translate.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "compose/flat.h"
 #include "compose/key_table.h"
 #include "compose/model_json.h"

@@ -57,7 +57,7 @@ unit_modules = [
     'host/ports',
     'host/rebind',
     'host/rendering',
-    'host/restart',
+    'host/backoff',
     'host/rolling',
     'https/ordering',
     'kv/joining',

@@ -1,11 +1,10 @@
 unit_modules = [
     'lineage',
     'log_throttle',
-    'notify',
+    'systemd',
     'pollset',
     'shell_host',
     'shell_lookups',
-    'system_down',
     'text_pages',
     'writer',
     'logs/log_cursors',

@@ -10,6 +10,6 @@ unit_modules = [
     'refusals',
     'reloads',
     'requests',
-    'rollouts',
+    'canary_analysis',
     'steering',
 ]

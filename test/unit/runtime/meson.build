@@ -7,7 +7,6 @@ unit_modules = [
     'numa',
     'outlog',
     'procenv',
-    'root_env',
     'rundir',
 ]
 unit_sources = files('../daemon/hosting.c', '../daemon/rig.c')

@@ -3,6 +3,7 @@
 #include "test.h"
 #include "wire/frame.h"
 #include "wire/post.h"
+#include "wire/trace.h"
 
 #include <stdlib.h>
 #include <string.h>

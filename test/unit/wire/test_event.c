@@ -1,6 +1,7 @@
 #include "wire/event.h"
 
 #include "test.h"
+#include "wire/trace.h"
 
 #include <string.h>
 

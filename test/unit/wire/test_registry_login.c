@@ -1,6 +1,6 @@
 #include "wire/registry_login.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "test.h"
 
 static void assert_text(struct bytes found, const char *wanted)

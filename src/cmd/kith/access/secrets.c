@@ -1,7 +1,7 @@
 /* The verbs about secrets. A value is encrypted here, before any peer sees it. */
 #include "cmd/kith/access/secrets.h"
 
-#include "base/label.h"
+#include "base/name_syntax.h"
 #include "cmd/kith/ask.h"
 #include "pki/sealed.h"
 #include "wire/gen/secret.h"

@@ -4,10 +4,43 @@
  * A gateway's state for one realm (realms.h), and its replication: changes are sent as they happen, and a side whose
  * digest differs requests the difference.
  */
-#include "control/federation/agreement.h"
+#include "base/time.h"
 #include "control/federation/egress_audit.h"
 #include "control/federation/standby/ballot.h"
 #include "control/federation/standby/copies.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* ---- agreement ---- */
+
+/*
+ * Whether two clusters have the same copy of a realm, judged by the digests that each sends once a second. One copy
+ * lags by the latency between them, so during writes they are never equal at the same instant. They agree if the other
+ * cluster has a state that this one had less than AGREEMENT_LAG ago.
+ */
+
+#define AGREEMENT_LAG    (3 * KITH_SEC) /* a longer lag is reported */
+#define AGREEMENT_RECENT 32u
+
+struct agreement {   /* a zeroed one is valid */
+    uint64_t digest; /* of what is here now */
+    struct {
+        uint64_t digest;
+        kith_time gone_us; /* when it was another one */
+    } recent[AGREEMENT_RECENT];
+    unsigned next;
+    kith_time broken_us; /* since then; 0: they agree */
+};
+
+/* The other one has this. */
+bool agreement_has(const struct agreement *a, uint64_t digest, kith_time now_us);
+/* Since when they do not, `since_us` at the latest; `agree`: they do. Returns whether people are to be told another
+ * thing than `told`; else *ret_at_us is when they may have to be. */
+bool agreement_changes(struct agreement *a, bool agree, bool told, kith_time since_us,
+                       kith_time now_us, kith_time *ret_at_us);
+
+/* ---- replication ---- */
 
 #define REALM_WORK_DELAY (400 * KITH_MS) /* what differs is mostly on its way */
 #define REALM_WORK_AGAIN (1 * KITH_SEC)

@@ -1,6 +1,6 @@
 #include "control/commands/deploy.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "world.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 
 #include "control/alerts/alert_rows.h"
 #include "control/alerts/heal_rows.h"
-#include "state/resting.h"
+#include "state/cordon_rows.h"
 #include "world.h"
 
 #include "test.h"

@@ -1,6 +1,6 @@
 #include "control/stacks/start_order.h"
 
-#include "base/stack_names.h"
+#include "base/name_syntax.h"
 #include "world.h"
 
 #include "test.h"

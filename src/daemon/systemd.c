@@ -1,0 +1,123 @@
+#include "daemon/systemd.h"
+
+#include "os/log.h"
+#include "os/spawn.h"
+
+#include <errno.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+#include <utmpx.h>
+
+/* ---- notifications ---- */
+
+/* The watchdog's time, if it is meant for this process. systemd asks for a sign after half of it. */
+static kith_time watchdog_us(void)
+{
+    const char *time = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
+
+    if (!time || (pid && strtol(pid, NULL, 10) != getpid()))
+        return 0;
+    return strtoll(time, NULL, 10) / 2;
+}
+
+static int connect_to(const char *path)
+{
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    size_t len = strlen(path);
+
+    if (len < 2 || len >= sizeof(to.sun_path))
+        return -1;
+    memcpy(to.sun_path, path, len);
+    if (path[0] == '@') /* an abstract one */
+        to.sun_path[0] = '\0';
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+    if (fd >= 0 && connect(fd, (struct sockaddr *)&to,
+                           (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len)) == 0)
+        return fd;
+    log_line(LOG_WARN_, "systemd's socket %s: %s", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return -1;
+}
+
+void notify_open(struct notify *n)
+{
+    const char *path = getenv("NOTIFY_SOCKET");
+
+    *n = (struct notify){.fd = path ? connect_to(path) : -1, .every_us = path ? watchdog_us() : 0};
+}
+
+void notify_close(struct notify *n)
+{
+    if (n->fd >= 0)
+        close(n->fd);
+    n->fd = -1;
+}
+
+/* Never waits: a daemon does not stand still because its supervisor does. */
+static void tell(const struct notify *n, const char *state)
+{
+    if (n->fd >= 0)
+        (void)!send(n->fd, state, strlen(state), MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+void notify_ready(const struct notify *n)
+{
+    tell(n, "READY=1");
+}
+
+void notify_ends(struct notify *n)
+{
+    n->stopping = true;
+    tell(n, "STOPPING=1");
+}
+
+void notify_turns(struct notify *n, kith_time now_us)
+{
+    if (n->stopping)
+        tell(n, "EXTEND_TIMEOUT_USEC=60000000");
+    if (n->every_us <= 0 || now_us < n->next_us)
+        return;
+    tell(n, "WATCHDOG=1");
+    n->next_us = now_us + n->every_us;
+}
+
+/* ---- shutdown of the host ---- */
+
+#define BOOTED_BY_SYSTEMD "/run/systemd/system" /* sd_booted(3) */
+
+bool system_says_stopping(const char *program)
+{
+    static const char stopping[] = "stopping\n";
+    struct spawn_plan plan = {.argv = (const char *const[]){program, "is-system-running", NULL},
+                              .fds = {SPAWN_NULL, SPAWN_PIPE, SPAWN_NULL},
+                              .fds_n = 3,
+                              .sets_mask = true};
+    struct buf text = {0};
+    (void)spawn_capture(&text, &plan, strlen(stopping), SYSTEM_DOWN_TIMEOUT);
+    bool is_stopping = bytes_equal_str(buf_bytes(&text), stopping);
+    buf_deinit(&text);
+    return is_stopping;
+}
+
+/* Run level 0 or 6, as init(8) writes it down. */
+static bool runlevel_says_so(void)
+{
+    struct utmpx asked = {.ut_type = RUN_LVL};
+    setutxent();
+    const struct utmpx *found = getutxid(&asked);
+    int level = found != NULL ? found->ut_pid % 256 : 0;
+    endutxent();
+    return level == '0' || level == '6';
+}
+
+bool system_is_going_down(void)
+{
+    return access(BOOTED_BY_SYSTEMD, F_OK) == 0 ? system_says_stopping("systemctl")
+                                                : runlevel_says_so();
+}

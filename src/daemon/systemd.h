@@ -1,0 +1,46 @@
+#ifndef KITH_DAEMON_SYSTEMD_H
+#define KITH_DAEMON_SYSTEMD_H
+/* The daemon's interface to systemd. */
+#include "base/time.h"
+
+#include <stdbool.h>
+
+/* ---- notifications ---- */
+
+/*
+ * Reports the daemon's state to systemd in a unit of Type=notify (sd_notify(3)): that it is ready, that it is stopping,
+ * and, for the watchdog, that its thread is still running. Outside such a unit nothing is sent.
+ */
+
+struct notify {
+    int fd;             /* to systemd; -1: nobody asked */
+    kith_time every_us; /* the watchdog hears so often; 0: there is none */
+    kith_time next_us;
+    bool stopping;
+};
+
+/* Reads what systemd put into the environment. */
+void notify_open(struct notify *n);
+void notify_close(struct notify *n);
+
+void notify_ready(const struct notify *n);
+/* From now on notify_turns() extends systemd's stop timeout, because grace periods may be longer. */
+void notify_ends(struct notify *n);
+/* Called at least twice a second by the thread that is watched. */
+void notify_turns(struct notify *n, kith_time now_us);
+
+/* ---- shutdown of the host ---- */
+
+/*
+ * Detects whether a SIGTERM is part of a reboot or shutdown of the whole system, or stops only this daemon. It runs
+ * `systemctl is-system-running`, and checks the run level on hosts without systemd.
+ */
+
+#define SYSTEM_DOWN_TIMEOUT (10 * KITH_SEC) /* a machine that goes down has much to do */
+
+bool system_is_going_down(void);
+
+/* Whether this program, which is looked for as the shell does, says "stopping". */
+bool system_says_stopping(const char *program);
+
+#endif

@@ -1,0 +1,153 @@
+/* What systemd hears of a daemon that it started. */
+#include "daemon/systemd.h"
+#include "rig.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "test.h"
+
+/* Plays systemd's part: the socket that $NOTIFY_SOCKET names. */
+struct manager {
+    char *folder;
+    int fd;
+};
+
+static struct manager manager_new(void)
+{
+    struct manager m = {.folder = rig_folder(), .fd = socket(AF_UNIX, SOCK_DGRAM, 0)};
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    snprintf(at.sun_path, sizeof at.sun_path, "%s/notify", m.folder);
+    assert_int_equal(bind(m.fd, (struct sockaddr *)&at, sizeof at), 0);
+    setenv("NOTIFY_SOCKET", at.sun_path, 1);
+    return m;
+}
+
+static void manager_free(struct manager *m)
+{
+    close(m->fd);
+    rig_remove(m->folder);
+    free(m->folder);
+    unsetenv("NOTIFY_SOCKET");
+    unsetenv("WATCHDOG_USEC");
+    unsetenv("WATCHDOG_PID");
+}
+
+/* Whether this was said next; "": nothing. */
+static bool hears(const struct manager *m, const char *what)
+{
+    char text[64] = "";
+    (void)!recv(m->fd, text, sizeof text - 1, MSG_DONTWAIT);
+    return strcmp(text, what) == 0;
+}
+
+static void systemd_hears_of_the_start_and_the_end(void **state)
+{
+    (void)state;
+    struct manager m = manager_new();
+    struct notify n;
+    notify_open(&n);
+    notify_ready(&n);
+    assert_true(hears(&m, "READY=1"));
+    notify_turns(&n, KITH_SEC);
+    assert_true(hears(&m, "")); /* it has no watchdog */
+    notify_ends(&n);
+    assert_true(hears(&m, "STOPPING=1"));
+    notify_turns(&n, 2 * KITH_SEC);
+    assert_true(hears(&m, "EXTEND_TIMEOUT_USEC=60000000"));
+    notify_close(&n);
+    manager_free(&m);
+}
+
+static void its_watchdog_hears_in_half_its_time(void **state)
+{
+    (void)state;
+    struct manager m = manager_new();
+    struct notify n;
+    char own[16];
+    snprintf(own, sizeof own, "%d", getpid());
+    setenv("WATCHDOG_USEC", "10000000", 1);
+    setenv("WATCHDOG_PID", own, 1);
+    notify_open(&n);
+    notify_turns(&n, 100 * KITH_SEC);
+    assert_true(hears(&m, "WATCHDOG=1"));
+    notify_turns(&n, 104 * KITH_SEC);
+    assert_true(hears(&m, ""));
+    notify_turns(&n, 105 * KITH_SEC);
+    assert_true(hears(&m, "WATCHDOG=1"));
+    notify_close(&n);
+    setenv("WATCHDOG_PID", "1", 1); /* of somebody else */
+    notify_open(&n);
+    notify_turns(&n, 200 * KITH_SEC);
+    assert_true(hears(&m, ""));
+    notify_close(&n);
+    manager_free(&m);
+}
+
+static void without_systemd_nothing_is_sent(void **state)
+{
+    (void)state;
+    struct notify n;
+    unsetenv("NOTIFY_SOCKET");
+    notify_open(&n);
+    assert_int_equal(n.fd, -1);
+    notify_ready(&n);
+    notify_turns(&n, KITH_SEC);
+    notify_close(&n);
+    setenv("NOTIFY_SOCKET", "/nowhere/notify", 1);
+    notify_open(&n);
+    assert_int_equal(n.fd, -1);
+    unsetenv("NOTIFY_SOCKET");
+}
+
+/* Whether SIGTERM is for the daemon or for the whole system, as a program says that stands in for systemctl. */
+/* What it does when it is run. */
+static bool says(const char *script)
+{
+    char *folder = rig_folder();
+    char path[512];
+    snprintf(path, sizeof path, "%s/systemctl", folder);
+    FILE *file = fopen(path, "w");
+    assert_non_null(file);
+    fprintf(file, "#!/bin/sh\n%s\n", script);
+    fclose(file);
+    chmod(path, 0755);
+    bool stopping = system_says_stopping(path);
+    rig_remove(folder);
+    free(folder);
+    return stopping;
+}
+
+static void a_system_that_stops_is_told_from_one_that_goes_on(void **state)
+{
+    (void)state;
+    assert_true(says("[ \"$1\" = is-system-running ] && echo stopping; exit 1"));
+    assert_false(says("echo running"));
+    assert_false(says("echo degraded; exit 1"));
+    assert_false(says("echo stopping by and by"));
+    assert_false(says("exit 1"));
+}
+
+static void without_an_answer_it_goes_on(void **state)
+{
+    (void)state;
+    assert_false(system_says_stopping("/nowhere/systemctl"));
+    assert_false(says("sleep 1000"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(systemd_hears_of_the_start_and_the_end),
+        cmocka_unit_test(its_watchdog_hears_in_half_its_time),
+        cmocka_unit_test(without_systemd_nothing_is_sent),
+        cmocka_unit_test(a_system_that_stops_is_told_from_one_that_goes_on),
+        cmocka_unit_test(without_an_answer_it_goes_on),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
