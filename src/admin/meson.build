@@ -4,7 +4,11 @@ kith_admin = static_library(
     'kith_admin',
     files(
         'history_query.c',
+        'log_feed.c',
+        'log_printer.c',
+        'log_sources.c',
         'shutdown.c',
+        'volume_changes.c',
     ),
     include_directories: kith_inc,
     implicit_include_directories: false,

@@ -1,14 +1,28 @@
 #include "view/view_logs.h"
 
 #include "view/rfc3339.h"
+#include "view/safe.h"
 #include "wire/text.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 struct bytes view_log_line(const struct log_record *r)
 {
     return bytes_of(r->text.data,
                     r->text.len - (r->text.len && r->text.data[r->text.len - 1] == '\n'));
+}
+
+void view_log_put(struct buf *out, int fd, struct bytes data)
+{
+    static int is_terminal[STDERR_FILENO + 1]; /* 0: not known yet */
+
+    if (!is_terminal[fd])
+        is_terminal[fd] = isatty(fd) ? 1 : -1;
+    if (is_terminal[fd] > 0)
+        safe_lines(out, data);
+    else
+        buf_append(out, data.data, data.len);
 }
 
 void view_log_gap(struct buf *out, const struct log_record *gap)

@@ -9,6 +9,10 @@
 /* The text without its newline. */
 struct bytes view_log_line(const struct log_record *r);
 
+/* Appends a program's output to the buffer for `fd`, which is stdout or stderr. It is escaped for a terminal (safe.h),
+ * and unchanged for a file or pipe. */
+void view_log_put(struct buf *out, int fd, struct bytes data);
+
 /* A sentence that says how much is missing, and why. */
 void view_log_gap(struct buf *out, const struct log_record *gap);
 

@@ -1,9 +1,8 @@
 /* The verbs about jobs: jobs and run. */
+#include "admin/log_feed.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/exec.h"
-#include "cmd/kith/observe/log_feed.h"
-#include "cmd/kith/observe/logs.h"
 #include "deploy/one_off.h"
 #include "deploy/upload.h"
 #include "view/job_fields.h"
@@ -44,7 +43,7 @@ static void print_on_stderr(struct run *r, const struct log_record *record)
         (void)kith_failed_with("output_lost", "%s", buf_cstr(&text));
         r->incomplete = true;
     } else {
-        logs_put(&text, STDERR_FILENO, record->text);
+        view_log_put(&text, STDERR_FILENO, record->text);
         (void)fwrite(text.data, 1, text.len, stderr);
     }
     buf_deinit(&text);
@@ -53,12 +52,12 @@ static void print_on_stderr(struct run *r, const struct log_record *record)
 /* Prints what has been written since. False: there is no more for now. */
 static bool print_more(struct kith *k, struct run *r, int *ret_status)
 {
-    (void)log_feed_fetch(k, &r->output);
+    (void)log_feed_fetch(&k->conn, &r->output);
     for (uint32_t i = 0; i < r->output.count && *ret_status == KITH_DONE; i++) {
         const struct log_record *record = &r->output.records[i];
 
         if (record->stream == LOG_STREAM_STDOUT || record->stream == LOG_STREAM_COMBINED)
-            logs_put(&k->out, STDOUT_FILENO, record->text);
+            view_log_put(&k->out, STDOUT_FILENO, record->text);
         else if ((*ret_status = kith_print(k)) == KITH_DONE)
             print_on_stderr(r, record);
     }

@@ -1,5 +1,3 @@
-unit_modules = ['history_query', 'shutdown']
-unit_sources = files('fake_daemon.c')
-foreach module : unit_modules
-    unit_wraps += {module: ['kith_client_request', 'nanosleep']}
-endforeach
+unit_modules = ['history_query', 'log_printer', 'shutdown', 'volume_changes']
+unit_sources = files('fake_daemon.c', '../store/folder.c')
+unit_deps = [declare_dependency(link_args: ['-Wl,--wrap=kith_client_request', '-Wl,--wrap=nanosleep'])] # for fake_daemon.c

@@ -4,8 +4,6 @@
 #include "cmd/kith/data/volumes.h"
 #include "wire/gen/snapshot.h"
 
-#define FINISH_TIMEOUT_MS (11 * 60 * 1000) /* longer than the peer waits for the result */
-
 /* `snapshot` may be NULL. */
 static int read_request(struct kith *k, struct change_volume_snapshot *request,
                         const char *snapshot)
@@ -20,21 +18,6 @@ static int read_request(struct kith *k, struct change_volume_snapshot *request,
     return KITH_DONE;
 }
 
-int volume_snapshot_change(struct kith *k, struct change_volume_snapshot request,
-                           const struct volume_snapshot_list **ret)
-{
-    bool removes = request.action == SNAPSHOT_ACTION_REMOVE;
-    int status = KITH_DONE;
-
-    request.id = ask_fresh_id();
-    const void *answer =
-        ask_long(k, WIRE_CHANGE_VOLUME_SNAPSHOT, &request,
-                 removes ? WIRE_DONE : WIRE_VOLUME_SNAPSHOT_LIST, FINISH_TIMEOUT_MS, &status);
-
-    *ret = removes ? NULL : answer;
-    return status;
-}
-
 static int submit(struct kith *k, enum snapshot_action action, const char *snapshot)
 {
     struct change_volume_snapshot request = {.action = action};
@@ -42,7 +25,7 @@ static int submit(struct kith *k, enum snapshot_action action, const char *snaps
     int status = read_request(k, &request, snapshot);
 
     if (status == KITH_DONE)
-        status = volume_snapshot_change(k, request, &list);
+        status = volume_snapshot_change(&k->conn, request, &list);
     if (status != KITH_DONE)
         return status;
     if (!list) {

@@ -1,12 +1,12 @@
 /* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait. */
+#include "admin/log_feed.h"
+#include "admin/volume_changes.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/data/volumes.h"
 #include "cmd/kith/deploy/compose.h"
 #include "cmd/kith/deploy/deploy_clone.h"
 #include "cmd/kith/deploy/docker_volumes.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
-#include "cmd/kith/observe/logs.h"
 #include "compose/deployment.h"
 #include "compose/origin.h"
 #include "deploy/deploy_images.h"
@@ -138,14 +138,14 @@ static void tell_ingress_names(const struct service_spec *specs, uint32_t n)
     }
 }
 
-static int sync_volume(void *k, struct bytes volume, struct bytes digest)
+static int sync_volume(void *conn, struct bytes volume, struct bytes digest)
 {
-    return volume_sync(k, volume, digest);
+    return volume_sync(conn, volume, digest);
 }
 
-static void show_output(void *k, const struct ulid *instance, struct bytes label)
+static void show_output(void *conn, const struct ulid *instance, struct bytes label)
 {
-    logs_tell_last(k, instance, label, LOG_LINES);
+    log_feed_report_last(conn, instance, label, LOG_LINES);
 }
 
 static int commit(struct kith *k, struct deploying *d)
@@ -161,7 +161,7 @@ static int commit(struct kith *k, struct deploying *d)
     if (status == KITH_DONE)
         status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
-        status = upload_sync(&k->uploads, sync_volume, k);
+        status = upload_sync(&k->uploads, sync_volume, &k->conn);
     d->images.work.interrupted = NULL; /* from here on, the deploy goes on without this process */
     if (status || !ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
@@ -170,7 +170,7 @@ static int commit(struct kith *k, struct deploying *d)
         return KITH_DONE;
     const struct stack_info *stack =
         deploy_wait(&k->conn, &(struct deploy_watch){d->request.deployment.stack, request.specs,
-                                                     request.specs_n, show_output, k});
+                                                     request.specs_n, show_output, &k->conn});
 
     if (!stack)
         return KITH_FAILED;

@@ -1,7 +1,7 @@
 #include "cmd/kith/deploy/deploy_clone.h"
 
+#include "admin/volume_changes.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/data/volumes.h"
 
 #include <string.h>
 
@@ -104,7 +104,7 @@ static int take_snapshot(struct cloning *c, struct clone *clone)
         }
     }
     int status = volume_snapshot_change(
-        c->k, (struct change_volume_snapshot){.volume = clone->source->name}, &taken);
+        &c->k->conn, (struct change_volume_snapshot){.volume = clone->source->name}, &taken);
 
     clone->owns_snapshot = status == KITH_DONE && taken->snapshots_n;
     if (clone->owns_snapshot)
@@ -118,10 +118,10 @@ static void clean_up(struct cloning *c, bool failed)
 
     for (const struct clone *clone = c->items; clone < c->items + c->count; clone++) {
         if (failed && clone->created)
-            (void)volume_remove(c->k, clone->request.name);
+            (void)volume_remove(&c->k->conn, clone->request.name);
         if (clone->owns_snapshot)
             (void)volume_snapshot_change(
-                c->k,
+                &c->k->conn,
                 (struct change_volume_snapshot){.action = SNAPSHOT_ACTION_REMOVE,
                                                 .volume = clone->source->name,
                                                 .snapshot = clone->request.snapshot},
@@ -148,7 +148,7 @@ int deploy_clone(struct kith *k, const char *stack, const struct service_spec *s
             status = take_snapshot(&c, &c.items[i]);
     }
     for (uint32_t i = 0; status == KITH_DONE && !dry && i < c.count; i++) {
-        status = volume_create(k, c.items[i].request);
+        status = volume_create(&k->conn, c.items[i].request);
         c.items[i].created = status == KITH_DONE;
     }
     clean_up(&c, status != KITH_DONE);

@@ -1,7 +1,6 @@
-#include "cmd/kith/observe/log_sources.h"
+#include "admin/log_sources.h"
 
 #include "base/mem.h"
-#include "cmd/kith/ask.h"
 #include "connection/older_daemon.h"
 #include "wire/frame.h"
 
@@ -17,21 +16,21 @@ void log_sources_deinit(struct log_sources *s)
 }
 
 /* NULL: it is refused, for whatever reason. */
-static const void *try_request(struct kith *k, enum wire_kind kind, const void *request,
+static const void *try_request(struct connection *conn, enum wire_kind kind, const void *request,
                                enum wire_kind expected)
 {
     struct wire_error err;
 
     if (wire_check(frame_kind(kind)->type, request, &err))
         return NULL;
-    struct ask a = ask_once(k, kind, request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
-
-    return a.result == KITH_CLIENT_OK && a.kind == expected ? a.answer : NULL;
+    return connection_query(conn, kind, request, expected,
+                            connection_timeout_ms(conn, ASK_TIMEOUT_MS));
 }
 
-static const struct instances *list_instances(struct kith *k, const char *service, bool all)
+static const struct instances *list_instances(struct connection *conn, const char *service,
+                                              bool all)
 {
-    return try_request(k, WIRE_GET_INSTANCES, &(struct get_instances){bytes_str(service), all},
+    return try_request(conn, WIRE_GET_INSTANCES, &(struct get_instances){bytes_str(service), all},
                        WIRE_INSTANCES);
 }
 
@@ -91,12 +90,14 @@ static void warn_of_unsearched(struct log_sources *s, const struct log_list *lis
 }
 
 /* Returns what the hosts store; NULL: they could not be asked. */
-static const struct log_list *add_stored(struct kith *k, struct log_sources *s, const char *word)
+static const struct log_list *add_stored(struct connection *conn, struct log_sources *s,
+                                         const char *word)
 {
     const struct log_list *list =
-        older_daemon_find(&k->conn, ask_timeout_ms(k, ASK_TIMEOUT_MS))
+        older_daemon_find(conn, connection_timeout_ms(conn, ASK_TIMEOUT_MS))
             ? NULL
-            : try_request(k, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word)}, WIRE_LOG_LIST);
+            : try_request(conn, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word)},
+                          WIRE_LOG_LIST);
 
     for (uint32_t i = list ? list->logs_n : 0; i-- > 0;) {
         const struct log_info *log = &list->logs[i];
@@ -123,19 +124,19 @@ static void add_unresolved(struct log_sources *s, const char *word)
     one->feed.request.instance = one->info.service;
 }
 
-static void find_of_service(struct kith *k, struct log_sources *s, const char *word,
+static void find_of_service(struct connection *conn, struct log_sources *s, const char *word,
                             const struct instances *current)
 {
-    const struct instances *all = list_instances(k, word, /* all= */ true);
+    const struct instances *all = list_instances(conn, word, /* all= */ true);
     bool has_instances = current->instances_n || (all && all->instances_n);
 
     for (uint32_t i = 0; all && i < all->instances_n; i++)
         buf_append(&s->seen, &all->instances[i].id, sizeof(struct ulid));
     add_instances(s, current);
-    bool stored = (s->with_former || !has_instances) && add_stored(k, s, word);
+    bool stored = (s->with_former || !has_instances) && add_stored(conn, s, word);
 
     if (!stored && !has_instances &&
-        !older_daemon_find(&k->conn, ask_timeout_ms(k, ASK_TIMEOUT_MS))) {
+        !older_daemon_find(conn, connection_timeout_ms(conn, ASK_TIMEOUT_MS))) {
         add_unresolved(s, word); /* lists omit the instances that the caller may not see */
         return;
     }
@@ -151,12 +152,12 @@ static void find_of_service(struct kith *k, struct log_sources *s, const char *w
 }
 
 /* A slot, or an id or a prefix of one, which the cluster lists. */
-static bool add_listed(struct kith *k, struct log_sources *s, const char *word)
+static bool add_listed(struct connection *conn, struct log_sources *s, const char *word)
 {
     const struct logs *probe =
-        try_request(k, WIRE_GET_LOGS,
+        try_request(conn, WIRE_GET_LOGS,
                     &(struct get_logs){.instance = bytes_str(word), .tail_bytes = 1}, WIRE_LOGS);
-    const struct instances *all = probe ? list_instances(k, "", /* all= */ true) : NULL;
+    const struct instances *all = probe ? list_instances(conn, "", /* all= */ true) : NULL;
 
     for (uint32_t i = 0; all && i < all->instances_n; i++) {
         if (ulid_equal(&all->instances[i].id, &probe->instance))
@@ -167,27 +168,27 @@ static bool add_listed(struct kith *k, struct log_sources *s, const char *word)
     return probe != NULL;
 }
 
-static void find_of_word(struct kith *k, struct log_sources *s, const char *word)
+static void find_of_word(struct connection *conn, struct log_sources *s, const char *word)
 {
-    const struct instances *current = list_instances(k, word, /* all= */ false);
+    const struct instances *current = list_instances(conn, word, /* all= */ false);
 
     if (current) {
-        find_of_service(k, s, word, current);
+        find_of_service(conn, s, word, current);
         return;
     }
-    bool listed = add_listed(k, s, word);
+    bool listed = add_listed(conn, s, word);
     const struct log_list *stored =
-        !listed || (s->with_former && strchr(word, '/')) ? add_stored(k, s, word) : NULL;
+        !listed || (s->with_former && strchr(word, '/')) ? add_stored(conn, s, word) : NULL;
 
     if (!listed && !(stored && stored->logs_n))
         add_unresolved(s, word);
 }
 
-void log_sources_find(struct kith *k, struct log_sources *s)
+void log_sources_find(struct connection *conn, struct log_sources *s)
 {
     for (uint32_t i = 0; i < s->words_n; i++) {
-        arena_reset(&k->mem);
-        find_of_word(k, s, s->words[i]);
+        arena_reset(conn->mem);
+        find_of_word(conn, s, s->words[i]);
     }
 }
 
@@ -200,12 +201,12 @@ static bool was_seen(const struct log_sources *s, const struct instance_info *i)
     return false;
 }
 
-void log_sources_update(struct kith *k, struct log_sources *s)
+void log_sources_update(struct connection *conn, struct log_sources *s)
 {
     for (uint32_t w = 0; w < s->words_n; w++) {
-        arena_reset(&k->mem);
-        add_instances(s, list_instances(k, s->words[w], /* all= */ false));
-        const struct instances *all = list_instances(k, s->words[w], /* all= */ true);
+        arena_reset(conn->mem);
+        add_instances(s, list_instances(conn, s->words[w], /* all= */ false));
+        const struct instances *all = list_instances(conn, s->words[w], /* all= */ true);
 
         for (uint32_t i = 0; all && i < all->instances_n; i++) {
             if (!was_seen(s, &all->instances[i]))

@@ -1,6 +1,7 @@
-#include "cmd/kith/observe/log_feed.h"
+#include "admin/log_feed.h"
 
-#include "cmd/kith/ask.h"
+#include "view/safe.h"
+#include "view/view_logs.h"
 
 #include <string.h>
 
@@ -9,11 +10,12 @@ void log_feed_deinit(struct log_feed *f)
     arena_deinit(&f->mem);
 }
 
-static const struct logs *ask_host(struct kith *k, struct log_feed *f,
-                                   const struct get_logs *request)
+static const struct logs *request_from_host(struct connection *conn, struct log_feed *f,
+                                            const struct get_logs *request)
 {
     int status;
-    struct ask a = ask_once(k, WIRE_GET_LOGS, request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    struct ask a =
+        connection_try(conn, WIRE_GET_LOGS, request, connection_timeout_ms(conn, ASK_TIMEOUT_MS));
     const struct failed *refusal = !a.result && a.kind == WIRE_FAILED ? a.answer : NULL;
 
     if (!a.result && a.kind == WIRE_LOGS)
@@ -26,24 +28,25 @@ static const struct logs *ask_host(struct kith *k, struct log_feed *f,
                                "the host did not respond in time to a request for output");
         return NULL;
     }
-    return ask(k, WIRE_GET_LOGS, request, WIRE_LOGS,
-               &status); /* which waits for a busy host, and explains */
+    /* This waits for a busy host, and reports the error. */
+    return connection_request(conn, WIRE_GET_LOGS, request, WIRE_LOGS, &status);
 }
 
-static const struct logs *request_page(struct kith *k, struct log_feed *f, struct get_logs request)
+static const struct logs *request_page(struct connection *conn, struct log_feed *f,
+                                       struct get_logs request)
 {
     struct ulid_text id = ulid_text(&f->instance);
     struct wire_error err;
 
     if (!ulid_is_zero(&f->instance)) /* a name may mean another instance by now */
         request.instance = bytes_str(id.s);
-    arena_reset(&k->mem);
+    arena_reset(conn->mem);
     if (wire_check(&get_logs_struct, &request, &err)) {
         (void)kith_failed("%s: %s", err.field, err.why);
         f->failed = f->bad_query = true;
         return NULL;
     }
-    const struct logs *answer = ask_host(k, f, &request);
+    const struct logs *answer = request_from_host(conn, f, &request);
 
     if (answer && !answer->page && (f->query.grep.len || f->query.until_ms || f->query.stream)) {
         if (!f->failed)
@@ -61,7 +64,7 @@ static const struct logs *request_page(struct kith *k, struct log_feed *f, struc
     return answer;
 }
 
-/* An earlier release responds with bytes, and skips a gap without a word. */
+/* An earlier release responds with bytes, and skips a gap silently. */
 static struct log_page page_of_bytes(const struct log_feed *f, const struct logs *answer,
                                      struct arena *mem)
 {
@@ -93,7 +96,7 @@ static struct log_page page_of_bytes(const struct log_feed *f, const struct logs
     return page;
 }
 
-void log_feed_rewind(struct kith *k, struct log_feed *f, uint64_t lines)
+void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines)
 {
     struct log_query query = f->query;
     struct get_logs request = f->request;
@@ -104,11 +107,11 @@ void log_feed_rewind(struct kith *k, struct log_feed *f, uint64_t lines)
     for (bool more = true; more;) {
         query.last = lines < LOG_PAGE_RECORDS_MAX_ITEMS ? (uint32_t)lines + !lines
                                                         : LOG_PAGE_RECORDS_MAX_ITEMS;
-        const struct logs *answer = request_page(k, f, request);
+        const struct logs *answer = request_page(conn, f, request);
 
         if (!answer)
             return;
-        struct log_page page = answer->page ? *answer->page : page_of_bytes(f, answer, &k->mem);
+        struct log_page page = answer->page ? *answer->page : page_of_bytes(f, answer, conn->mem);
 
         f->next = answer->next;
         for (uint32_t i = page.records_n; i-- > 0 && lines > 0; lines -= !page.records[i].gap)
@@ -125,7 +128,7 @@ void log_feed_rewind(struct kith *k, struct log_feed *f, uint64_t lines)
     f->query.exact = true;
 }
 
-bool log_feed_fetch(struct kith *k, struct log_feed *f)
+bool log_feed_fetch(struct connection *conn, struct log_feed *f)
 {
     struct get_logs request = f->request;
 
@@ -133,14 +136,14 @@ bool log_feed_fetch(struct kith *k, struct log_feed *f)
     request.offset = f->next;
     if (f->query.exact && !f->next && !request.since_ms)
         request.since_ms = 1; /* how an earlier release is asked for offset 0 */
-    const struct logs *answer = request_page(k, f, request);
+    const struct logs *answer = request_page(conn, f, request);
 
     arena_reset(&f->mem);
     f->count = f->at = 0;
     f->more = false;
     if (!answer)
         return false;
-    struct log_page page = answer->page ? *answer->page : page_of_bytes(f, answer, &k->mem);
+    struct log_page page = answer->page ? *answer->page : page_of_bytes(f, answer, conn->mem);
     struct log_record *records = arena_array(&f->mem, page.records_n, sizeof(*records));
 
     for (; f->count < page.records_n; f->count++) {
@@ -153,4 +156,30 @@ bool log_feed_fetch(struct kith *k, struct log_feed *f)
     f->next = answer->next;
     f->query.exact = true;
     return true;
+}
+
+void log_feed_report_last(struct connection *conn, const struct ulid *instance, struct bytes label,
+                          uint32_t lines)
+{
+    struct log_feed feed = {.instance = *instance, .quiet = true};
+    struct arena callers = *conn->mem;
+    struct buf report = {0};
+
+    *conn->mem = (struct arena){0};
+    log_feed_rewind(conn, &feed, lines);
+    if (!feed.failed)
+        (void)log_feed_fetch(conn, &feed);
+    for (uint32_t i = 0; i < feed.count && lines > 0; i++) {
+        if (feed.records[i].gap)
+            continue;
+        buf_printf(&report, BYTES_FMT " | ", BYTES_ARG(label));
+        safe_lines(&report, view_log_line(&feed.records[i]));
+        buf_byte(&report, '\n');
+        lines--;
+    }
+    kith_tell_report(&report);
+    buf_deinit(&report);
+    log_feed_deinit(&feed);
+    arena_deinit(conn->mem);
+    *conn->mem = callers;
 }
