@@ -3,6 +3,9 @@ kith_admin_deps = [kith_connection_dep, kith_diagnose_dep, kith_metrics_analysis
 kith_admin = static_library(
     'kith_admin',
     files(
+        'audit_logs.c',
+        'audit_summary.c',
+        'audit_verify.c',
         'history_query.c',
         'log_feed.c',
         'log_printer.c',

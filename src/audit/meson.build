@@ -3,6 +3,7 @@ kith_audit_sources = files(
     'audit_check.c',
     'audit_head.c',
     'audit_line.c',
+    'audit_verifier.c',
 )
 kith_audit_deps = [
     kith_base_dep, kith_calendar_dep, kith_pki_dep, kith_wire_dep, sodium,

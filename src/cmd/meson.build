@@ -47,8 +47,6 @@ kith_files = files(
     '../bus/server/bus_growing.c',
     'kith/access/access.c',
     'kith/access/audit.c',
-    'kith/access/audit_residency.c',
-    'kith/access/audit_verify.c',
     'kith/access/issuers.c',
     'kith/access/keys.c',
     'kith/access/rotate.c',
