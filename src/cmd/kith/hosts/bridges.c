@@ -1,14 +1,12 @@
 /* The verbs about bridges between clusters. A token's secret is made here and goes to no peer of this cluster. */
+#include "admin/credentials.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "connection/operator_dir.h"
-#include "os/file.h"
 #include "pki/armor.h"
 #include "store/identity.h"
 #include "view/rfc3339.h"
 #include "wire/gen/bridge.h"
-
-#include <string.h>
 
 #define LABEL      "KITH BRIDGE"
 #define TOKEN_MS   INT64_C(3600000)
@@ -147,15 +145,12 @@ int kith_bridge_join(struct kith *k)
     const char *path = kith_word(k, 0);
     struct buf text = {0}, token = {0};
     struct join_bridge request = {0};
-    int r = file_read(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path, TOKEN_FILE), status;
+    int status = credentials_read_file(&text, path, TOKEN_FILE);
 
-    if (r == FILE_ABSENT)
-        status = kith_failed("there is no file %s", path);
-    else if (r < 0)
-        status = kith_failed("cannot read %s: %s", path, strerror(-r));
-    else if (armor_read(&token, LABEL, buf_bytes(&text)) || token.len > JOIN_BRIDGE_TOKEN_MAX)
+    if (status == KITH_DONE &&
+        (armor_read(&token, LABEL, buf_bytes(&text)) || token.len > JOIN_BRIDGE_TOKEN_MAX))
         status = kith_failed("%s is not a token from `kith bridge new`, or it is incomplete", path);
-    else
+    if (status == KITH_DONE)
         status = join(k, buf_bytes(&token), &request);
     keys_wipe(text.data, text.len);
     keys_wipe(token.data, token.len);

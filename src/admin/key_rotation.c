@@ -1,17 +1,11 @@
-/*
- * The verbs about new keys: cluster rotate, cluster keys, key renew.
- *
- * New keys are in the operator's folder before any peer hears of them. So whatever breaks in between, the cluster never
- * has keys that nobody holds, and `kith cluster rotate` said again sends the same ones.
- */
-#include "cmd/kith/ask.h"
-#include "cmd/kith/issue.h"
+#include "admin/key_rotation.h"
+
+#include "admin/credentials.h"
 #include "os/file.h"
 #include "pki/armor.h"
 #include "pki/certificate.h"
 #include "pki/rotation.h"
 #include "store/identity.h"
-#include "view/view.h"
 
 #include <string.h>
 
@@ -23,7 +17,7 @@ static struct rotations rotations_of(const struct cluster_keys *keys)
 }
 
 /* Wipes and frees the text. */
-static int replace(const char *path, struct buf *text, mode_t mode)
+static int replace_file(const char *path, struct buf *text, mode_t mode)
 {
     int r = file_write(path, buf_bytes(text), mode);
 
@@ -32,18 +26,18 @@ static int replace(const char *path, struct buf *text, mode_t mode)
     return r ? kith_failed("cannot write %s: %s", path, strerror(-r)) : KITH_DONE;
 }
 
-static const char *path_of(const struct kith *k, const char *file, struct arena *mem)
+static const char *path_of(const struct connection *conn, const char *file, struct arena *mem)
 {
     struct buf path = {0};
 
-    operator_dir_path(&k->conn, &path, file);
+    operator_dir_path(conn, &path, file);
     const char *text = arena_str(mem, buf_bytes(&path));
 
     buf_deinit(&path);
     return text;
 }
 
-/* ---- a person's key ---- */
+/* ---- a user's key ---- */
 
 struct own_key {
     const char *path;
@@ -53,24 +47,24 @@ struct own_key {
 };
 
 /* False: there is none that can be read. */
-static bool read_own(struct own_key *ret, const struct kith *k, struct arena *mem)
+static bool read_own_key(struct own_key *ret, const struct connection *conn, struct arena *mem)
 {
     struct buf text = {0};
     struct wire_error err;
-    bool found = operator_dir_read_key(&k->conn, &text) &&
+    bool found = operator_dir_read_key(conn, &text) &&
                  keyfile_read_identity(&ret->who, buf_bytes(&text), mem) == 0 &&
                  certificate_decode(&ret->certificate, ret->who.certificate, mem, &err) == 0 &&
                  grant_decode(&ret->grant, ret->certificate.grant.body, mem, &err) == 0;
 
-    ret->path = k->args.text[FLAG_KEY];
+    ret->path = conn->options.key_file;
     if (!ret->path)
-        ret->path = path_of(k, OPERATOR_DIR_OPERATOR_FILE, mem);
+        ret->path = path_of(conn, OPERATOR_DIR_OPERATOR_FILE, mem);
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
     return found;
 }
 
-static int write_own(struct own_key *own, struct rotations chain)
+static int write_own_key(struct own_key *own, struct rotations chain)
 {
     struct buf certificate = {0}, text = {0};
 
@@ -78,55 +72,54 @@ static int write_own(struct own_key *own, struct rotations chain)
     own->who.certificate = buf_bytes(&certificate);
     own->who.ring_public = rotation_at(chain, chain.n).ring_public;
     own->who.rotation = chain.n;
-    issue_key_text(&text, &own->who, own->grant.kind);
+    credentials_print_key(&text, &own->who, own->grant.kind);
     buf_deinit(&certificate);
-    return replace(own->path, &text, 0600);
+    return replace_file(own->path, &text, 0600);
 }
 
-/* The rotations that this key has followed are known by the ring key that they led to. */
-static int renew(struct own_key *own, struct rotations told, const char *path)
+/* The ring key in the file identifies the chain of rotations that it has followed so far. */
+static int follow_rotations(struct own_key *own, struct rotations chain, const char *path)
 {
-    struct key32 had = rotation_at(told, own->who.rotation).ring_public;
+    struct key32 had = rotation_at(chain, own->who.rotation).ring_public;
 
-    if (rotation_check(told, (struct rotations){0}, &own->who.cluster, &own->grant.issuer) != 0 ||
-        (own->who.rotation && told.n >= own->who.rotation &&
+    if (rotation_check(chain, (struct rotations){0}, &own->who.cluster, &own->grant.issuer) != 0 ||
+        (own->who.rotation && chain.n >= own->who.rotation &&
          !keys_equal(&had, &own->who.ring_public)))
         return kith_failed("%s is not signed by the cluster that %s is for", path, own->path);
-    if (told.n <= own->who.rotation) {
+    if (chain.n <= own->who.rotation) {
         kith_tell("%s already has these keys, or newer ones", own->path);
         return KITH_DONE;
     }
-    int status = write_own(own, told);
+    int status = write_own_key(own, chain);
 
     if (status == KITH_DONE)
         kith_tell("wrote %s", own->path);
     return status;
 }
 
-int kith_key_renew(struct kith *k)
+int key_rotation_renew(struct connection *conn, const char *notice_path)
 {
-    const char *path = kith_word(k, 0);
     struct buf text = {0}, encoded = {0};
     struct wire_error err;
     struct ring_news news;
     struct own_key own;
-    int r = file_read(&text, strcmp(path, "-") == 0 ? "/dev/stdin" : path, KEYFILE_MAX_BYTES);
-    int status;
+    int status = credentials_read_file(&text, notice_path, KEYFILE_MAX_BYTES);
 
-    if (r == FILE_ABSENT)
-        status = kith_failed("there is no file %s", path);
-    else if (r < 0)
-        status = kith_failed("cannot read %s: %s", path, strerror(-r));
-    else if (armor_read(&encoded, ROTATION_LABEL, buf_bytes(&text)) != 0 ||
-             ring_news_decode(&news, buf_bytes(&encoded), &k->mem, &err) != 0)
+    if (status != KITH_DONE) {
+        buf_deinit(&text);
+        return status;
+    }
+    if (armor_read(&encoded, ROTATION_LABEL, buf_bytes(&text)) != 0 ||
+        ring_news_decode(&news, buf_bytes(&encoded), conn->mem, &err) != 0)
         status = kith_failed("%s is not the file `" NOTICE_FILE "` that `kith cluster rotate` "
                              "wrote, or it is damaged",
-                             path);
-    else if (!read_own(&own, k, &k->mem))
+                             notice_path);
+    else if (!read_own_key(&own, conn, conn->mem))
         status = kith_failed("there is no key to renew: name yours with --key, or create one "
                              "with `kith key new`");
     else
-        status = renew(&own, (struct rotations){news.rotations, news.rotations_n}, path);
+        status = follow_rotations(&own, (struct rotations){news.rotations, news.rotations_n},
+                                  notice_path);
     keys_wipe(&own, sizeof(own));
     buf_deinit(&text);
     buf_deinit(&encoded);
@@ -135,15 +128,15 @@ int kith_key_renew(struct kith *k)
 
 /* ---- the cluster's keys ---- */
 
-static void make_next(struct cluster_keys *keys, struct arena *mem)
+static void add_rotation(struct cluster_keys *keys, struct arena *mem)
 {
     struct signed_part *all = arena_array(mem, keys->rotations_n + 1, sizeof(*all));
-    struct sign_pair former, next;
+    struct sign_pair previous, next;
     struct curve_pair ring;
 
     for (uint32_t i = 0; i < keys->rotations_n; i++)
         all[i] = keys->rotations[i];
-    keys_sign_pair(&former, keys->rotations_n ? &keys->latest_issuer_seed : &keys->issuer_seed);
+    keys_sign_pair(&previous, keys->rotations_n ? &keys->latest_issuer_seed : &keys->issuer_seed);
     identity_random(&keys->latest_issuer_seed, sizeof(keys->latest_issuer_seed));
     identity_random(&keys->latest_ring_secret, sizeof(keys->latest_ring_secret));
     keys_sign_pair(&next, &keys->latest_issuer_seed);
@@ -152,25 +145,27 @@ static void make_next(struct cluster_keys *keys, struct arena *mem)
                                                               .number = keys->rotations_n + 1,
                                                               .issuer = next.public_key,
                                                               .ring_public = ring.public_key,
-                                                              .made_ms = ask_wall_ms()},
-                                           &former, mem);
+                                                              .made_ms = clock_wall_us() / KITH_MS},
+                                           &previous, mem);
     keys->rotations = all;
     keys->rotations_n++;
     keys->unconfirmed = true;
-    keys_wipe(&former, sizeof(former));
+    keys_wipe(&previous, sizeof(previous));
     keys_wipe(&next, sizeof(next));
     keys_wipe(&ring, sizeof(ring));
 }
 
-static int write_keys(const struct kith *k, const struct cluster_keys *keys, struct arena *mem)
+static int write_keys(const struct connection *conn, const struct cluster_keys *keys,
+                      struct arena *mem)
 {
     struct buf text = {0};
 
-    issue_cluster_text(&text, keys);
-    return replace(path_of(k, OPERATOR_DIR_CLUSTER_FILE, mem), &text, 0600);
+    credentials_print_cluster(&text, keys);
+    return replace_file(path_of(conn, OPERATOR_DIR_CLUSTER_FILE, mem), &text, 0600);
 }
 
-static int write_notice(const struct kith *k, const struct cluster_keys *keys, struct arena *mem)
+static int write_notice(const struct connection *conn, const struct cluster_keys *keys,
+                        struct arena *mem)
 {
     struct buf encoded = {0}, text = {0};
 
@@ -180,31 +175,31 @@ static int write_notice(const struct kith *k, const struct cluster_keys *keys, s
                ulid_text(&keys->cluster).s);
     armor_write(&text, ROTATION_LABEL, buf_bytes(&encoded));
     buf_deinit(&encoded);
-    return replace(path_of(k, NOTICE_FILE, mem), &text, 0644);
+    return replace_file(path_of(conn, NOTICE_FILE, mem), &text, 0644);
 }
 
-/* It is endorsed, too: a key that has never been used from afar is not admitted yet. */
-static int renew_own(const struct kith *k, const struct cluster_keys *keys, struct arena *mem)
+/* The key is also endorsed, because one that has never been used remotely is not admitted yet. */
+static int renew_own_key(const struct connection *conn, const struct cluster_keys *keys,
+                         struct arena *mem)
 {
     uint8_t endorsement[KEYS_SIGNATURE_BYTES];
     struct sign_pair issuer;
     struct own_key own;
     int status = KITH_DONE;
 
-    if (read_own(&own, k, mem) && ulid_equal(&own.who.cluster, &keys->cluster)) {
+    if (read_own_key(&own, conn, mem) && ulid_equal(&own.who.cluster, &keys->cluster)) {
         keys_sign_pair(&issuer, &keys->latest_issuer_seed);
         keys_sign(endorsement, TOKEN_ENDORSE_CONTEXT, own.certificate.grant.body, &issuer);
         own.certificate.endorsement = bytes_of(endorsement, sizeof(endorsement));
-        status = write_own(&own, rotations_of(keys));
+        status = write_own_key(&own, rotations_of(keys));
     }
     keys_wipe(&issuer, sizeof(issuer));
     keys_wipe(&own, sizeof(own));
     return status;
 }
 
-/* NULL, or why this folder cannot give that cluster new keys. */
-static const char *what_speaks_against(const struct cluster_keys *keys,
-                                       const struct rotation_info *peer)
+/* Why these keys cannot be rotated in that cluster, or NULL. */
+static const char *find_obstacle(const struct cluster_keys *keys, const struct rotation_info *peer)
 {
     struct key32 ring = rotation_at(rotations_of(keys), peer->number).ring_public;
 
@@ -220,7 +215,8 @@ static const char *what_speaks_against(const struct cluster_keys *keys,
     return NULL;
 }
 
-static int send_news(struct kith *k, const struct cluster_keys *keys, const struct key32 *to)
+static int send_keys(struct connection *conn, const struct cluster_keys *keys,
+                     const struct key32 *to)
 {
     struct buf news = {0};
     int status = KITH_DONE;
@@ -228,75 +224,56 @@ static int send_news(struct kith *k, const struct cluster_keys *keys, const stru
     if (!rotation_tell(&news, rotations_of(keys), /* revoked= */ (struct bytes){0},
                        &keys->latest_ring_secret, to))
         status = kith_failed("the host has no key to encrypt the new keys to");
-    else if (ask(k, WIRE_PUT_ROTATION, &(struct put_rotation){buf_bytes(&news)}, WIRE_DONE,
-                 &status))
+    else if (connection_request(conn, WIRE_PUT_ROTATION, &(struct put_rotation){buf_bytes(&news)},
+                                WIRE_DONE, &status))
         status = KITH_DONE;
     buf_deinit(&news);
     return status;
 }
 
-static int rotate(struct kith *k, struct cluster_keys *keys, struct rotation_info peer,
-                  struct arena *mem)
+static int rotate_keys(struct connection *conn, struct cluster_keys *keys,
+                       struct rotation_info peer, struct arena *mem)
 {
-    const char *wrong = what_speaks_against(keys, &peer);
+    const char *obstacle = find_obstacle(keys, &peer);
 
-    if (wrong)
-        return kith_failed("%s", wrong);
+    if (obstacle)
+        return kith_failed("%s", obstacle);
     if (!keys->unconfirmed)
-        make_next(keys, mem);
-    int status = write_keys(k, keys, mem);
+        add_rotation(keys, mem);
+    int status = write_keys(conn, keys, mem);
 
     if (status == KITH_DONE)
-        status = write_notice(k, keys, mem);
+        status = write_notice(conn, keys, mem);
     if (status != KITH_DONE)
         return status;
-    status = send_news(k, keys, &peer.seal_to);
+    status = send_keys(conn, keys, &peer.seal_to);
     if (status != KITH_DONE) {
         kith_tell("the new keys are in the operator's directory, but the cluster may not have "
                   "them: run `kith cluster rotate` again. If the host then refuses your key, run "
                   "`kith key renew %s` first",
-                  path_of(k, NOTICE_FILE, mem));
+                  path_of(conn, NOTICE_FILE, mem));
         return status;
     }
     keys->unconfirmed = false;
-    status = renew_own(k, keys, mem);
-    return status == KITH_DONE ? write_keys(k, keys, mem) : status;
+    status = renew_own_key(conn, keys, mem);
+    return status == KITH_DONE ? write_keys(conn, keys, mem) : status;
 }
 
-int kith_cluster_rotate(struct kith *k)
+int key_rotation_run(struct connection *conn, const char **ret_notice)
 {
     struct cluster_keys keys;
     struct arena mem = {0};
     int status;
-    const struct rotation_info *peer =
-        ask(k, WIRE_GET_ROTATION, &(struct get_rotation){0}, WIRE_ROTATION_INFO, &status);
+    const struct rotation_info *peer = connection_request(
+        conn, WIRE_GET_ROTATION, &(struct get_rotation){0}, WIRE_ROTATION_INFO, &status);
 
     if (!peer)
         return status;
-    status = operator_dir_read_cluster(&k->conn, &keys);
+    status = operator_dir_read_cluster(conn, &keys);
     if (status == KITH_DONE)
-        status = rotate(k, &keys, *peer, &mem);
-    if (status == KITH_DONE) {
-        struct done says = {
-            .text = bytes_str(arena_printf(
-                &mem,
-                "the cluster has new keys; hosts switch within seconds (`kith cluster keys`), "
-                "and existing join tokens are invalid. Back up the operator's directory again, "
-                "and give %s to every user who has their own key, for `kith key renew`. Existing "
-                "API tokens no longer work with `kith -a`: create them again, and restart "
-                "services that use theirs that way",
-                path_of(k, NOTICE_FILE, &mem)))};
-
-        view_answer(&k->out, WIRE_DONE, &says, kith_style(k, VIEW_LIST));
-        status = kith_print(k);
-    }
+        status = rotate_keys(conn, &keys, *peer, &mem);
+    *ret_notice = path_of(conn, NOTICE_FILE, conn->mem);
     keys_wipe(&keys, sizeof(keys));
     arena_deinit(&mem);
     return status;
-}
-
-int kith_cluster_keys(struct kith *k)
-{
-    return ask_and_show(k, WIRE_GET_ROTATION, &(struct get_rotation){0}, WIRE_ROTATION_INFO,
-                        VIEW_LIST);
 }
