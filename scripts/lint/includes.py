@@ -16,7 +16,7 @@ LIBRARIES = {
     "jsonschema": {"jansson", "float"}, "regex": {"pcre2"},
     "gossip": {"zstd"}, "bus/rpc": {"jansson"},
     "os": {"curl"}, "store": {"lmdb"}, "spec": {"libfyaml", "jansson"}, "view": {"jansson"},
-    "compose": {"yaml", "jansson"}, "oidc": {"jansson"}, "metrics/analysis": {"jansson"},
+    "compose": {"yaml", "jansson"}, "oidc": {"jansson", "sodium"}, "metrics/analysis": {"jansson"},
     "diagnose": {"jansson"}, "admin": {"jansson"},
     "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},

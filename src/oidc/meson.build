@@ -1,8 +1,8 @@
 # Layer 6: requests to OpenID Connect issuers, for kith and kithd.
-kith_oidc_deps = [kith_base_dep, kith_os_dep, kith_wire_dep, jansson]
+kith_oidc_deps = [kith_base_dep, kith_os_dep, kith_pki_dep, kith_store_dep, kith_wire_dep, jansson, sodium]
 kith_oidc = static_library(
     'kith_oidc',
-    files('fetch.c', 'issuer.c'),
+    files('browser_login.c', 'fetch.c', 'issuer.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,

@@ -1,16 +1,14 @@
-#include "cmd/kith/login/oidc.h"
+#include "oidc/browser_login.h"
 
 #include "base/base64.h"
-#include "cmd/kith/ask.h"
 #include "oidc/issuer.h"
-#include "os/spawn.h"
+#include "os/clock.h"
 #include "pki/keys.h"
 #include "store/identity.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -19,20 +17,19 @@
 #include <unistd.h>
 
 #define REQUEST_MAX 16384
-#define REQUEST_S   2 /* browsers open connections on which they never ask anything */
+#define REQUEST_S   2 /* browsers open connections on which they never send a request */
 
 struct flow {
     const json_t *issuer;
-    json_t *says; /* the issuer, of itself */
+    json_t *metadata;
     int listener;
-    struct buf back; /* the address that the browser comes back to */
+    struct buf redirect_uri;
     struct buf state, verifier, code;
+    struct buf *why;
 };
 
-/* ---- forms ---- */
-
-/* Of a request's first line. Appends nothing where there is none of that name. */
-static void read_field(struct buf *out, const char *request, const char *name)
+/* Appends the decoded value of a query parameter in the request line, if there is one. */
+static void read_parameter(struct buf *out, const char *request, const char *name)
 {
     const char *end = request + strcspn(request, "\r\n"), *at = request;
     size_t len = strlen(name);
@@ -52,17 +49,17 @@ static void read_field(struct buf *out, const char *request, const char *name)
     }
 }
 
-/* ---- to the browser ---- */
+/* ---- the authorization request ---- */
 
-static void draw(struct buf *out)
+static void print_random_token(struct buf *out)
 {
-    uint8_t drawn[32];
+    uint8_t random[32];
 
-    identity_random(drawn, sizeof(drawn));
-    base64_print(out, bytes_of(drawn, sizeof(drawn)), BASE64_URL);
+    identity_random(random, sizeof(random));
+    base64_print(out, bytes_of(random, sizeof(random)), BASE64_URL);
 }
 
-static int listen_here(struct flow *f)
+static bool listen_on_loopback(struct flow *f)
 {
     struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t len = sizeof(own);
@@ -70,13 +67,15 @@ static int listen_here(struct flow *f)
     f->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (f->listener < 0 || bind(f->listener, (struct sockaddr *)&own, len) != 0 ||
         listen(f->listener, SOMAXCONN) != 0 ||
-        getsockname(f->listener, (struct sockaddr *)&own, &len) != 0)
-        return kith_failed("cannot listen on 127.0.0.1 for the browser: %s", strerror(errno));
-    buf_printf(&f->back, "http://127.0.0.1:%u/callback", (unsigned)ntohs(own.sin_port));
-    return KITH_DONE;
+        getsockname(f->listener, (struct sockaddr *)&own, &len) != 0) {
+        buf_printf(f->why, "cannot listen on 127.0.0.1 for the browser: %s", strerror(errno));
+        return false;
+    }
+    buf_printf(&f->redirect_uri, "http://127.0.0.1:%u/callback", (unsigned)ntohs(own.sin_port));
+    return true;
 }
 
-static void write_question(struct flow *f, struct buf *url)
+static void build_authorization_url(struct flow *f, struct buf *url)
 {
     uint8_t hash[crypto_hash_sha256_BYTES];
     struct buf scope = {0}, challenge = {0};
@@ -88,12 +87,12 @@ static void write_question(struct flow *f, struct buf *url)
         buf_printf(&scope, " %s", json_is_string(one) ? json_string_value(one) : "");
     crypto_hash_sha256(hash, f->verifier.data, f->verifier.len);
     base64_print(&challenge, bytes_of(hash, sizeof(hash)), BASE64_URL);
-    buf_str(url, oidc_text(f->says, "authorization_endpoint"));
+    buf_str(url, oidc_text(f->metadata, "authorization_endpoint"));
     if (!strchr(buf_cstr(url), '?'))
         buf_byte(url, '?');
     oidc_add_field(url, "response_type", "code");
     oidc_add_field(url, "client_id", oidc_text(f->issuer, "client"));
-    oidc_add_field(url, "redirect_uri", buf_cstr(&f->back));
+    oidc_add_field(url, "redirect_uri", buf_cstr(&f->redirect_uri));
     oidc_add_field(url, "scope", buf_cstr(&scope));
     oidc_add_field(url, "state", buf_cstr(&f->state));
     oidc_add_field(url, "code_challenge", buf_cstr(&challenge));
@@ -102,21 +101,9 @@ static void write_question(struct flow *f, struct buf *url)
     buf_deinit(&challenge);
 }
 
-/* Where there is none the person opens the address that was printed. */
-static void open_browser(const char *url)
-{
-    const char *chosen = getenv("BROWSER");
-    const char *argv[] = {chosen && *chosen ? chosen : "xdg-open", url, NULL};
-    pid_t pid;
+/* ---- the redirect ---- */
 
-    (void)spawn_start(&pid, &(struct spawn_plan){.argv = argv,
-                                                 .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
-                                                 .fds_n = 3});
-}
-
-/* ---- back from it ---- */
-
-static void read_head(int fd, char request[REQUEST_MAX])
+static void read_request_head(int fd, char request[REQUEST_MAX])
 {
     struct pollfd p = {.fd = fd, .events = POLLIN};
     size_t len = 0;
@@ -128,24 +115,23 @@ static void read_head(int fd, char request[REQUEST_MAX])
         request[len += (size_t)n] = '\0';
 }
 
-/* False: it is not the issuer's answer to this very question. Else there is a code, or what the issuer said has
- * been. */
-static bool take_visit(struct flow *f, int fd)
+/* False: the request is not the redirect of this login. Otherwise it sets the code, or the reason why there is none. */
+static bool serve_redirect(struct flow *f, int fd)
 {
     char request[REQUEST_MAX];
     struct buf state = {0}, why = {0}, page = {0};
 
-    read_head(fd, request);
-    read_field(&state, request, "state");
+    read_request_head(fd, request);
+    read_parameter(&state, request, "state");
     bool ours = bytes_equal(buf_bytes(&state), buf_bytes(&f->state));
 
     if (ours)
-        read_field(&f->code, request, "code");
-    read_field(&why, request, "error_description");
+        read_parameter(&f->code, request, "code");
+    read_parameter(&why, request, "error_description");
     if (!why.len)
-        read_field(&why, request, "error");
+        read_parameter(&why, request, "error");
     if (ours && !f->code.len)
-        kith_failed("the issuer rejected the login: %s", buf_cstr(&why));
+        buf_printf(f->why, "the issuer rejected the login: %s", buf_cstr(&why));
     buf_printf(&page, "HTTP/1.0 %s\r\nContent-Type: text/plain\r\n\r\n%s\n",
                ours ? "200 OK" : "404 Not Found",
                ours ? "You can close this page and go back to the terminal."
@@ -157,25 +143,25 @@ static bool take_visit(struct flow *f, int fd)
     return ours;
 }
 
-static int await_code(struct flow *f, int timeout_ms)
+static bool await_code(struct flow *f, int timeout_ms)
 {
-    kith_time until_us = ask_now() + timeout_ms * KITH_MS;
+    kith_time until_us = clock_now_us() + timeout_ms * KITH_MS;
     struct pollfd p = {.fd = f->listener, .events = POLLIN};
-    bool answered = false;
+    bool redirected = false;
 
-    for (kith_time left_us; !answered && (left_us = until_us - ask_now()) > 0;) {
+    for (kith_time left_us; !redirected && (left_us = until_us - clock_now_us()) > 0;) {
         int fd = poll(&p, 1, (int)(left_us / KITH_MS) + 1) == 1
                      ? accept4(f->listener, NULL, NULL, SOCK_CLOEXEC)
                      : -1;
 
         if (fd >= 0) {
-            answered = take_visit(f, fd);
+            redirected = serve_redirect(f, fd);
             close(fd);
         }
     }
-    if (!answered)
-        return kith_failed("timed out waiting for the browser; it must run on this host");
-    return f->code.len ? KITH_DONE : KITH_FAILED;
+    if (!redirected)
+        buf_str(f->why, "timed out waiting for the browser; it must run on this host");
+    return f->code.len > 0;
 }
 
 static json_t *login_body(struct flow *f)
@@ -183,7 +169,7 @@ static json_t *login_body(struct flow *f)
     const char *name = oidc_text(f->issuer, "name");
     struct oidc_grant grant = {.code = buf_cstr(&f->code),
                                .verifier = buf_cstr(&f->verifier),
-                               .redirect_uri = buf_cstr(&f->back),
+                               .redirect_uri = buf_cstr(&f->redirect_uri),
                                .client = oidc_text(f->issuer, "client")};
     struct buf token = {0}, why = {0};
     json_t *body = NULL;
@@ -191,44 +177,44 @@ static json_t *login_body(struct flow *f)
     if (json_is_true(json_object_get(f->issuer, "confidential")))
         body = json_pack("{ss ss ss ss}", "issuer", name, "code", grant.code, "code_verifier",
                          grant.verifier, "redirect_uri", grant.redirect_uri);
-    else if (oidc_redeem(&token, f->says, &grant, &why))
+    else if (oidc_redeem(&token, f->metadata, &grant, &why))
         body = json_pack("{ss ss}", "issuer", name, "id_token", buf_cstr(&token));
     if (!body)
-        kith_failed("%s", why.len ? buf_cstr(&why) : "the issuer's authorization code is not text");
+        buf_str(f->why, why.len ? buf_cstr(&why) : "the issuer's authorization code is not text");
     keys_wipe(token.data, token.len);
     buf_deinit(&token);
     buf_deinit(&why);
     return body;
 }
 
-json_t *oidc_log_in(const json_t *issuer, int timeout_ms)
+json_t *browser_login_run(const json_t *issuer, void (*open_url)(const char *url), int timeout_ms,
+                          struct buf *why)
 {
-    struct buf url = {0}, why = {0};
-    struct flow f = {
-        .issuer = issuer, .says = oidc_discover(oidc_text(issuer, "url"), &why), .listener = -1};
-    int status = *oidc_text(f.says, "authorization_endpoint")
-                     ? listen_here(&f)
-                     : kith_failed("%s", f.says ? "the issuer has no authorization endpoint"
-                                                : buf_cstr(&why));
+    struct flow f = {.issuer = issuer,
+                     .metadata = oidc_discover(oidc_text(issuer, "url"), why),
+                     .listener = -1,
+                     .why = why};
+    bool has_endpoint = *oidc_text(f.metadata, "authorization_endpoint");
+    struct buf url = {0};
+    json_t *body = NULL;
 
-    if (status == KITH_DONE) {
-        draw(&f.state);
-        draw(&f.verifier);
-        write_question(&f, &url);
-        kith_tell("log in with your browser; if none opens, go to\n%s", buf_cstr(&url));
-        open_browser(buf_cstr(&url));
-        status = await_code(&f, timeout_ms);
+    if (f.metadata && !has_endpoint)
+        buf_str(why, "the issuer has no authorization endpoint");
+    if (has_endpoint && listen_on_loopback(&f)) {
+        print_random_token(&f.state);
+        print_random_token(&f.verifier);
+        build_authorization_url(&f, &url);
+        open_url(buf_cstr(&url));
+        if (await_code(&f, timeout_ms))
+            body = login_body(&f);
     }
-    json_t *body = status == KITH_DONE ? login_body(&f) : NULL;
-
     if (f.listener >= 0)
         close(f.listener);
-    json_decref(f.says);
-    buf_deinit(&f.back);
+    json_decref(f.metadata);
+    buf_deinit(&f.redirect_uri);
     buf_deinit(&f.state);
     buf_deinit(&f.verifier);
     buf_deinit(&f.code);
     buf_deinit(&url);
-    buf_deinit(&why);
     return body;
 }

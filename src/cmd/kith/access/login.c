@@ -1,9 +1,10 @@
-/* The verbs login and logout. */
+/* `kith login` and `kith logout`. */
+#include "admin/credentials.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/login/oidc.h"
 #include "connection/operator_dir.h"
+#include "oidc/browser_login.h"
 #include "oidc/fetch.h"
-#include "os/file.h"
+#include "os/spawn.h"
 #include "wire/gen/access.h"
 
 #include <errno.h>
@@ -25,13 +26,8 @@ static int read_given(const char *path, struct buf *ret)
 
         buf_str(ret, typed ? typed : "");
         keys_wipe(typed, typed ? strlen(typed) : 0);
-    } else {
-        int r = file_read(ret, strcmp(path, "-") == 0 ? "/dev/stdin" : path, KEYFILE_MAX_BYTES);
-
-        if (r == FILE_ABSENT)
-            return kith_failed("there is no file %s", path);
-        if (r < 0)
-            return kith_failed("cannot read %s: %s", path, strerror(-r));
+    } else if (credentials_read_file(ret, path, KEYFILE_MAX_BYTES) != KITH_DONE) {
+        return KITH_FAILED;
     }
     operator_dir_trim_token(ret);
     if (!ret->len || memchr(ret->data, '\n', ret->len))
@@ -130,6 +126,29 @@ static int trade(struct kith *k, const char *url, const json_t *request)
     return status;
 }
 
+static void open_browser(const char *url)
+{
+    const char *chosen = getenv("BROWSER");
+    const char *argv[] = {chosen && *chosen ? chosen : "xdg-open", url, NULL};
+    pid_t pid;
+
+    kith_tell("log in with your browser; if none opens, go to\n%s", url);
+    (void)spawn_start(&pid, &(struct spawn_plan){.argv = argv,
+                                                 .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
+                                                 .fds_n = 3});
+}
+
+static json_t *log_in_with_browser(struct kith *k, const json_t *issuer)
+{
+    struct buf why = {0};
+    json_t *request = browser_login_run(issuer, open_browser, ask_timeout_ms(k, BROWSER_MS), &why);
+
+    if (!request)
+        kith_failed("%s", buf_cstr(&why));
+    buf_deinit(&why);
+    return request;
+}
+
 static int by_issuer(struct kith *k, const char *peer)
 {
     struct buf url = {0};
@@ -140,7 +159,7 @@ static int by_issuer(struct kith *k, const char *peer)
     buf_str(&url, "/api/v1/login");
     json_t *all = ask_host(buf_cstr(&url), /* body= */ NULL);
     const json_t *issuer = all ? choose_issuer(all, kith_word(k, 1)) : NULL;
-    json_t *request = issuer ? oidc_log_in(issuer, ask_timeout_ms(k, BROWSER_MS)) : NULL;
+    json_t *request = issuer ? log_in_with_browser(k, issuer) : NULL;
     int status = request ? trade(k, buf_cstr(&url), request) : KITH_FAILED;
 
     json_decref(request);
