@@ -7,6 +7,7 @@ kith_admin = static_library(
         'audit_summary.c',
         'audit_verify.c',
         'credentials.c',
+        'drill_runner.c',
         'history_query.c',
         'host_setup.c',
         'key_rotation.c',

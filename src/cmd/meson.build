@@ -56,7 +56,6 @@ kith_files = files(
     'kith/ask.c',
     'kith/data/backup.c',
     'kith/data/copy.c',
-    'kith/data/drill.c',
     'kith/data/volume_snapshots.c',
     'kith/data/volumes.c',
     'kith/deploy/apply.c',

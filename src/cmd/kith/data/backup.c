@@ -1,5 +1,7 @@
-/* The verb backup. */
+/* `kith backup`, which saves the cluster state, and `kith restore --drill`. */
+#include "admin/drill_runner.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/data/drill.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -29,4 +31,42 @@ int kith_backup(struct kith *k)
             "this command saves the cluster state. For the data of a service, use `kith backups "
             "run SERVICE`");
     return ask_and_show(k, WIRE_BACKUP, &request, WIRE_BACKED_UP, VIEW_ONE);
+}
+
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int number)
+{
+    (void)number;
+    interrupted = 1;
+}
+
+static void handle_signals(void (*handler)(int))
+{
+    signal(SIGINT, handler);
+    signal(SIGTERM, handler);
+    signal(SIGHUP, handler);
+}
+
+int drill_run(struct kith *k, struct restore_backup request)
+{
+    struct drill_runner d = {.conn = &k->conn, .restore = request, .interrupted = &interrupted};
+    const char *summary;
+    int status = drill_runner_prepare(&d);
+
+    if (status == KITH_DONE) {
+        handle_signals(on_signal);
+        signal(SIGPIPE, SIG_IGN);
+        status = drill_runner_run(&d, &summary);
+        handle_signals(SIG_IGN);
+        if (status == KITH_DONE) {
+            (void)view_answer(&k->out, WIRE_DONE, &(struct done){.text = bytes_str(summary)},
+                              kith_style(k, VIEW_LIST));
+            status = kith_print(k);
+        }
+        if (drill_runner_clean_up(&d) != KITH_DONE)
+            status = KITH_FAILED;
+    }
+    arena_deinit(&d.mem);
+    return status;
 }

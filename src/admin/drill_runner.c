@@ -1,61 +1,33 @@
-#include "cmd/kith/data/drill.h"
+#include "admin/drill_runner.h"
 
-#include "cmd/kith/ask.h"
 #include "control/catalog/backup_rows.h"
 #include "control/catalog/restore_drill.h"
 
-#include <signal.h>
 #include <string.h>
 
-#define STEP_MS   300000 /* unless --timeout says otherwise */
-#define VOLUME_MS 12000  /* longer than the peer waits for a majority */
+#define STEP_MS   300000 /* the default timeout of a step */
+#define VOLUME_MS 12000  /* longer than the host waits for a majority */
 #define WAITING   (-1)
 
-struct drill {
-    struct kith *k;
-    struct service_spec scratch; /* in mem */
-    struct bytes origin;
-    struct restore_backup restore;
-    kith_time asked_us;   /* for the restore */
-    const char *restored; /* which snapshot */
-    const char *waits;    /* for what, in k->mem */
-    struct arena mem;
-};
-
-static volatile sig_atomic_t interrupted;
-
-static void on_signal(int number)
-{
-    (void)number;
-    interrupted = 1;
-}
-
-static void handle_signals(void (*handler)(int))
-{
-    signal(SIGINT, handler);
-    signal(SIGTERM, handler);
-    signal(SIGHUP, handler);
-}
-
-static int change(struct drill *d, struct bytes service, enum command_kind kind)
+static int change_service(struct drill_runner *d, struct bytes service, enum command_kind kind)
 {
     bool removes = kind == COMMAND_KIND_RM;
     struct change request = {
         .id = ask_fresh_id(), .kind = kind, .service = service, .force = removes, .purge = removes};
     int status;
 
-    (void)ask(d->k, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
+    (void)connection_request(d->conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
     return status;
 }
 
 /* ---- removal ---- */
 
 /* This drill's, and those that killed ones have left. */
-static int remove_services(struct drill *d)
+static int remove_services(struct drill_runner *d)
 {
     int status;
-    const struct services *all =
-        ask(d->k, WIRE_GET_SERVICES, &(struct get_services){0}, WIRE_SERVICES, &status);
+    const struct services *all = connection_request(
+        d->conn, WIRE_GET_SERVICES, &(struct get_services){0}, WIRE_SERVICES, &status);
 
     for (uint32_t i = 0; all && status == KITH_DONE && i < all->services_n; i++) {
         struct bytes name = all->services[i].name;
@@ -63,65 +35,67 @@ static int remove_services(struct drill *d)
         if (!restore_drill_may_be(name, &d->mem))
             continue;
         const struct services *one =
-            ask(d->k, WIRE_GET_SERVICES, &(struct get_services){.service = name}, WIRE_SERVICES,
-                &status);
+            connection_request(d->conn, WIRE_GET_SERVICES, &(struct get_services){.service = name},
+                               WIRE_SERVICES, &status);
 
         if (one && one->services_n &&
             bytes_equal(restore_drill_origin(one->services[0].spec), d->origin))
-            status = change(d, name, COMMAND_KIND_RM);
+            status = change_service(d, name, COMMAND_KIND_RM);
     }
     return status;
 }
 
-static int remove_scratch(struct drill *d)
+static int remove_scratch(struct drill_runner *d)
 {
     struct bytes prefix = restore_drill_prefix(&d->scratch, &d->mem);
     int status = remove_services(d);
     const struct volume_list *all =
         status ? NULL
-               : ask(d->k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, WIRE_VOLUME_LIST, &status);
+               : connection_request(d->conn, WIRE_GET_VOLUMES, &(struct get_volumes){0},
+                                    WIRE_VOLUME_LIST, &status);
 
     for (uint32_t i = 0; all && status == KITH_DONE && i < all->volumes_n; i++) {
         struct change_volume request = {
             .id = ask_fresh_id(), .action = VOLUME_ACTION_REMOVE, .name = all->volumes[i].name};
 
         if (bytes_starts(request.name, prefix) && all->volumes[i].state != VOLUME_STATE_REMOVING)
-            (void)ask_long(d->k, WIRE_CHANGE_VOLUME, &request, WIRE_DONE, VOLUME_MS, &status);
+            (void)connection_request_long(d->conn, WIRE_CHANGE_VOLUME, &request, WIRE_DONE,
+                                          VOLUME_MS, &status);
     }
     return status;
 }
 
 /* ---- conditions: each returns an exit status, or WAITING ---- */
 
-static int is_settled(struct drill *d, uint32_t instances)
+static int is_settled(struct drill_runner *d, uint32_t instances)
 {
     int status;
-    const struct rollout *r =
-        ask(d->k, WIRE_GET_ROLLOUT, &(struct get_rollout){d->scratch.name}, WIRE_ROLLOUT, &status);
+    const struct rollout *r = connection_request(
+        d->conn, WIRE_GET_ROLLOUT, &(struct get_rollout){d->scratch.name}, WIRE_ROLLOUT, &status);
 
     if (!r)
         return status;
-    d->waits = arena_str(&d->k->mem, r->waits);
+    d->waits = arena_str(d->conn->mem, r->waits);
     return r->settled && r->wanted == instances && r->well == instances ? KITH_DONE : WAITING;
 }
 
-static int is_stopped(struct drill *d)
+static int is_stopped(struct drill_runner *d)
 {
     return is_settled(d, 0);
 }
 
-static int is_healthy(struct drill *d)
+static int is_healthy(struct drill_runner *d)
 {
     return is_settled(d, 1);
 }
 
-static const struct backup_list *get_backups(struct drill *d, int *ret_status)
+static const struct backup_list *get_backups(struct drill_runner *d, int *ret_status)
 {
-    return ask(d->k, WIRE_GET_BACKUPS, &(struct get_backups){d->scratch.name}, WIRE_BACKUP_LIST,
-               ret_status);
+    return connection_request(d->conn, WIRE_GET_BACKUPS, &(struct get_backups){d->scratch.name},
+                              WIRE_BACKUP_LIST, ret_status);
 }
 
-static int has_storage(struct drill *d)
+static int has_storage(struct drill_runner *d)
 {
     int status;
     const struct backup_list *all = get_backups(d, &status);
@@ -131,7 +105,7 @@ static int has_storage(struct drill *d)
     return is_healthy(d) > 0 ? KITH_FAILED : WAITING;
 }
 
-static int is_restored(struct drill *d)
+static int is_restored(struct drill_runner *d)
 {
     int status;
     const struct backup_list *all = get_backups(d, &status);
@@ -143,7 +117,7 @@ static int is_restored(struct drill *d)
     if (!all->backups_n || info->state == BACKUP_STATE_UNAVAILABLE)
         return kith_failed("the drill failed: the host of the scratch instance is down");
     if (!ulid_equal(&info->request, &d->restore.id))
-        return ask_now() < d->asked_us + BACKUP_ACCEPT_MS * KITH_MS
+        return clock_now_us() < d->requested_us + BACKUP_ACCEPT_MS * KITH_MS
                    ? WAITING
                    : kith_failed("the drill failed: its host did not accept the restore");
     if (info->outcome == BACKUP_OUTCOME_FAILED)
@@ -156,19 +130,20 @@ static int is_restored(struct drill *d)
     return KITH_DONE;
 }
 
-/* `failure`: what it means if the time is over; NULL: there is no limit. */
-static int await(struct drill *d, int (*condition)(struct drill *), const char *failure)
+/* `failure`: the message after a timeout; NULL: there is no limit. */
+static int await_condition(struct drill_runner *d, int (*condition)(struct drill_runner *),
+                           const char *failure)
 {
-    kith_time until_us = ask_now() + ask_timeout_ms(d->k, STEP_MS) * KITH_MS;
+    kith_time until_us = clock_now_us() + connection_timeout_ms(d->conn, STEP_MS) * KITH_MS;
 
-    for (; !interrupted; ask_pause()) {
-        arena_reset(&d->k->mem);
+    for (; !*d->interrupted; ask_pause()) {
+        arena_reset(d->conn->mem);
         d->waits = "";
         int status = condition(d);
 
         if (status != WAITING)
             return status;
-        if (failure && ask_now() >= until_us)
+        if (failure && clock_now_us() >= until_us)
             return kith_failed("the drill failed: %s%s%s", failure, *d->waits ? ": " : "",
                                d->waits);
     }
@@ -179,51 +154,35 @@ static int await(struct drill *d, int (*condition)(struct drill *), const char *
 
 /* Storage exists only once an instance has started. That one is stopped, so that its health cannot be mistaken for
  * that of the restored data. */
-static int rehearse(struct drill *d)
+static int restore_and_start(struct drill_runner *d)
 {
     struct apply request = {.id = ask_fresh_id(), .specs = &d->scratch, .specs_n = 1};
     int status;
 
-    if (!ask(d->k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+    if (!connection_request(d->conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_tell("created the scratch service " BYTES_FMT, BYTES_ARG(d->scratch.name));
-    if ((status = await(d, has_storage, "the scratch instance has not started")) ||
-        (status = change(d, d->scratch.name, COMMAND_KIND_STOP)) ||
-        (status = await(d, is_stopped, "the scratch instance has not stopped")))
+    if ((status = await_condition(d, has_storage, "the scratch instance has not started")) ||
+        (status = change_service(d, d->scratch.name, COMMAND_KIND_STOP)) ||
+        (status = await_condition(d, is_stopped, "the scratch instance has not stopped")))
         return status;
-    d->asked_us = ask_now();
-    if (!ask(d->k, WIRE_RESTORE_BACKUP, &d->restore, WIRE_DONE, &status) ||
-        (status = await(d, is_restored, /* failure= */ NULL)))
+    d->requested_us = clock_now_us();
+    if (!connection_request(d->conn, WIRE_RESTORE_BACKUP, &d->restore, WIRE_DONE, &status) ||
+        (status = await_condition(d, is_restored, /* failure= */ NULL)))
         return status;
     kith_tell("%s; starting the scratch instance", d->restored);
-    status = change(d, d->scratch.name, COMMAND_KIND_START);
-    return status ? status : await(d, is_healthy, "it has not become healthy on the restored data");
-}
-
-static int report(struct drill *d)
-{
-    const struct service_spec *spec = &d->scratch;
-
-    if (spec->check.kind == CHECK_KIND_NONE && !spec->startup && !spec->liveness)
-        return kith_failed(BYTES_FMT
-                           " starts on the restored data, but it has no health check, so the "
-                           "drill cannot tell whether they are usable: add one",
-                           BYTES_ARG(d->origin));
-    const char *text =
-        arena_printf(&d->mem, "the drill passed: %s, and " BYTES_FMT " became healthy on it",
-                     d->restored, BYTES_ARG(d->origin));
-
-    (void)view_answer(&d->k->out, WIRE_DONE, &(struct done){.text = bytes_str(text)},
-                      kith_style(d->k, VIEW_LIST));
-    return kith_print(d->k);
+    status = change_service(d, d->scratch.name, COMMAND_KIND_START);
+    return status
+               ? status
+               : await_condition(d, is_healthy, "it has not become healthy on the restored data");
 }
 
 /* The scratch volumes cannot be created without it. */
-static int require_majority(struct drill *d)
+static int require_majority(struct drill_runner *d)
 {
     int status;
-    const struct member_list *all =
-        ask(d->k, WIRE_GET_MEMBERS, &(struct get_members){.all = true}, WIRE_MEMBER_LIST, &status);
+    const struct member_list *all = connection_request(
+        d->conn, WIRE_GET_MEMBERS, &(struct get_members){.all = true}, WIRE_MEMBER_LIST, &status);
     uint32_t voters = 0, alive = 0;
 
     for (uint32_t i = 0; all && i < all->members_n; i++) {
@@ -237,12 +196,12 @@ static int require_majority(struct drill *d)
     return status;
 }
 
-static int prepare(struct drill *d)
+int drill_runner_prepare(struct drill_runner *d)
 {
     int status;
-    const struct services *found =
-        ask(d->k, WIRE_GET_SERVICES, &(struct get_services){.service = d->restore.service},
-            WIRE_SERVICES, &status);
+    const struct services *found = connection_request(
+        d->conn, WIRE_GET_SERVICES, &(struct get_services){.service = d->restore.service},
+        WIRE_SERVICES, &status);
     struct service_spec *of = arena_alloc(&d->mem, sizeof(*of));
 
     if (!found)
@@ -264,24 +223,31 @@ static int prepare(struct drill *d)
     return status ? status : remove_scratch(d);
 }
 
-int drill_run(struct kith *k, struct restore_backup request)
+int drill_runner_run(struct drill_runner *d, const char **ret_summary)
 {
-    struct drill d = {.k = k, .restore = request};
-    int status = prepare(&d);
+    const struct service_spec *spec = &d->scratch;
 
-    if (status == KITH_DONE) {
-        k->conn.has_changed = true;
-        handle_signals(on_signal);
-        signal(SIGPIPE, SIG_IGN);
-        status = rehearse(&d);
-        handle_signals(SIG_IGN);
-        if (status == KITH_DONE)
-            status = report(&d);
-        if (remove_scratch(&d) != KITH_DONE)
-            status = kith_failed("the scratch service " BYTES_FMT
-                                 " or its volumes are left: the next drill removes them",
-                                 BYTES_ARG(d.scratch.name));
-    }
-    arena_deinit(&d.mem);
-    return status;
+    d->conn->has_changed = true;
+    int status = restore_and_start(d);
+
+    if (status != KITH_DONE)
+        return status;
+    if (spec->check.kind == CHECK_KIND_NONE && !spec->startup && !spec->liveness)
+        return kith_failed(BYTES_FMT
+                           " starts on the restored data, but it has no health check, so the "
+                           "drill cannot tell whether they are usable: add one",
+                           BYTES_ARG(d->origin));
+    *ret_summary =
+        arena_printf(&d->mem, "the drill passed: %s, and " BYTES_FMT " became healthy on it",
+                     d->restored, BYTES_ARG(d->origin));
+    return KITH_DONE;
+}
+
+int drill_runner_clean_up(struct drill_runner *d)
+{
+    if (remove_scratch(d) == KITH_DONE)
+        return KITH_DONE;
+    return kith_failed("the scratch service " BYTES_FMT
+                       " or its volumes are left: the next drill removes them",
+                       BYTES_ARG(d->scratch.name));
 }
