@@ -2,7 +2,7 @@
 # shows profiles is in `kith`.
 kith_profiler_show = static_library(
     'kith_profiler_show',
-    files('bottlenecks.c', 'flame.c', 'profile_page.c', 'profile_sum.c', 'profile_text.c'),
+    files('bottlenecks.c', 'flame.c', 'profile_page.c', 'profile_sum.c', 'profile_targets.c', 'profile_text.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,

@@ -5,6 +5,7 @@
 #include "view/safe.h"
 #include "view/view_yaml.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define TEXT_MAX 10u /* alerts whose texts a chat shows */
@@ -168,4 +169,47 @@ void view_alerts_mail(struct buf *out, const struct alert_list *list, struct byt
     }
     put_more(out, list->alerts_n > ALERTS_MAIL_MAX ? list->alerts_n - ALERTS_MAIL_MAX : 0,
              list->more);
+}
+
+/* ---- changes ---- */
+
+/* A hash of the fields whose change is worth a new line. */
+static uint64_t hash_alert(const struct alert_info *a)
+{
+    struct bytes parts[] = {a->id, a->acked_by};
+    uint64_t h = UINT64_C(14695981039346656037); /* FNV-1a */
+
+    for (unsigned p = 0; p < 2; p++) {
+        for (size_t i = 0; i < parts[p].len; i++)
+            h = (h ^ parts[p].data[i]) * UINT64_C(1099511628211);
+        h = (h ^ '/') * UINT64_C(1099511628211);
+    }
+    return (h ^ (uint64_t)a->since_ms ^ (uint64_t)a->over_ms << 1) * UINT64_C(1099511628211) ^
+           (uint64_t)a->silenced_ms;
+}
+
+static int compare_hashes(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return x < y ? -1 : x > y;
+}
+
+uint32_t view_alerts_changed(struct view_alerts_seen *seen, const struct alert_list *all,
+                             struct alert_info *ret)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 0; i < all->alerts_n; i++) {
+        uint64_t own = hash_alert(&all->alerts[i]);
+
+        if (!bytes_equal_str(all->alerts[i].id, "more") &&
+            !bsearch(&own, seen->hashes, seen->n, sizeof(own), compare_hashes))
+            ret[n++] = all->alerts[i];
+    }
+    seen->n = all->alerts_n;
+    for (uint32_t i = 0; i < all->alerts_n; i++)
+        seen->hashes[i] = hash_alert(&all->alerts[i]);
+    qsort(seen->hashes, seen->n, sizeof(*seen->hashes), compare_hashes);
+    return n;
 }

@@ -23,4 +23,14 @@ void view_alerts_alertmanager(struct buf *out, const struct alert_list *list,
 /* A whole message, with its header. */
 void view_alerts_mail(struct buf *out, const struct alert_list *list, struct bytes to);
 
+struct view_alerts_seen { /* zeroed at first */
+    uint64_t hashes[ALERT_LIST_ALERTS_MAX_ITEMS];
+    uint32_t n;
+};
+
+/* Copies the alerts that differ from those of the previous call to `ret`, which has room for all, and returns their
+ * number. The alert that counts the omitted ones changes too often, and is never included. */
+uint32_t view_alerts_changed(struct view_alerts_seen *seen, const struct alert_list *all,
+                             struct alert_info *ret);
+
 #endif

@@ -57,11 +57,29 @@ static void test_a_mail_has_a_header_of_its_own_lines_only(void **state)
     buf_deinit(&out);
 }
 
+static void test_only_changed_alerts_are_printed_again(void **state)
+{
+    (void)state;
+    static struct view_alerts_seen seen;
+    struct alert_info now[] = {{.id = bytes_str("a")},
+                               {.id = bytes_str("b")},
+                               {.id = bytes_str("more")}},
+                      changed[3];
+    struct alert_list list = {.alerts = now, .alerts_n = 3};
+
+    assert_int_equal(view_alerts_changed(&seen, &list, changed), 2);
+    assert_int_equal(view_alerts_changed(&seen, &list, changed), 0);
+    now[1].acked_by = bytes_str("ada");
+    assert_int_equal(view_alerts_changed(&seen, &list, changed), 1);
+    assert_true(bytes_equal_str(changed[0].id, "b"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_webhook_has_text_and_all_alerts),
         cmocka_unit_test(test_a_mail_has_a_header_of_its_own_lines_only),
+        cmocka_unit_test(test_only_changed_alerts_are_printed_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

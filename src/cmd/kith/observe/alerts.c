@@ -3,6 +3,7 @@
 #include "cmd/kith/deploy/files.h"
 #include "spec/alert_file.h"
 #include "spec/units.h"
+#include "view/view_alerts.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,53 +11,7 @@
 
 /* ---- what is wrong ---- */
 
-/* One alert as it was printed: what makes it another is part of the number. */
-static uint64_t stamp(const struct alert_info *a)
-{
-    struct bytes parts[] = {a->id, a->acked_by};
-    uint64_t h = UINT64_C(14695981039346656037); /* FNV-1a */
-
-    for (unsigned p = 0; p < 2; p++) {
-        for (size_t i = 0; i < parts[p].len; i++)
-            h = (h ^ parts[p].data[i]) * UINT64_C(1099511628211);
-        h = (h ^ '/') * UINT64_C(1099511628211);
-    }
-    return (h ^ (uint64_t)a->since_ms ^ (uint64_t)a->over_ms << 1) * UINT64_C(1099511628211) ^
-           (uint64_t)a->silenced_ms;
-}
-
-static int by_number(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return x < y ? -1 : x > y;
-}
-
-struct printed {
-    uint64_t stamps[ALERT_LIST_ALERTS_MAX_ITEMS];
-    uint32_t n;
-};
-
-/* Those that are not as they were printed last. The sum of all others changes too often to be news. */
-static uint32_t pick_news(struct printed *p, const struct alert_list *all, struct alert_info *ret)
-{
-    uint32_t n = 0;
-
-    for (uint32_t i = 0; i < all->alerts_n; i++) {
-        uint64_t own = stamp(&all->alerts[i]);
-
-        if (!bytes_equal_str(all->alerts[i].id, "more") &&
-            !bsearch(&own, p->stamps, p->n, sizeof(own), by_number))
-            ret[n++] = all->alerts[i];
-    }
-    p->n = all->alerts_n;
-    for (uint32_t i = 0; i < all->alerts_n; i++)
-        p->stamps[i] = stamp(&all->alerts[i]);
-    qsort(p->stamps, p->n, sizeof(*p->stamps), by_number);
-    return n;
-}
-
-static int follow(struct kith *k, struct printed *p)
+static int follow(struct kith *k, struct view_alerts_seen *p)
 {
     static const struct get_alerts request = {.all = true};
     int status = KITH_DONE;
@@ -69,7 +24,7 @@ static int follow(struct kith *k, struct printed *p)
         if (!all)
             return status;
         struct alert_info *news = arena_array(&k->mem, all->alerts_n, sizeof(*news));
-        struct alert_list list = {.alerts = news, .alerts_n = pick_news(p, all, news)};
+        struct alert_list list = {.alerts = news, .alerts_n = view_alerts_changed(p, all, news)};
 
         if (!list.alerts_n)
             continue;
@@ -81,7 +36,7 @@ static int follow(struct kith *k, struct printed *p)
 
 int kith_alerts(struct kith *k)
 {
-    static struct printed printed;
+    static struct view_alerts_seen printed;
     bool follows = args_has(&k->args, FLAG_FOLLOW);
     struct get_alerts request = {.all = args_has(&k->args, FLAG_ALL)};
     int status;
@@ -103,7 +58,8 @@ int kith_alerts(struct kith *k)
     list = ask(k, WIRE_GET_ALERTS, &(struct get_alerts){.all = true}, WIRE_ALERT_LIST, &status);
     if (!list)
         return status;
-    pick_news(&printed, list, arena_array(&k->mem, list->alerts_n, sizeof(struct alert_info)));
+    view_alerts_changed(&printed, list,
+                        arena_array(&k->mem, list->alerts_n, sizeof(struct alert_info)));
     return follow(k, &printed);
 }
 
