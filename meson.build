@@ -95,6 +95,8 @@ foreach header : ['uthash.h', 'bsd/sys/tree.h']
     endif
 endforeach
 
+version_dep = declare_dependency(compile_args: '-DKITH_VERSION="@0@"'.format(meson.project_version()))
+
 # Fuzz builds (clang, -Dfuzz=true) have the libraries under test instrumented too.
 fuzz = get_option('fuzz')
 if fuzz
@@ -113,6 +115,7 @@ folders = [
     'daemon', 'sim', 'client', 'profiler', 'remote',                          # layer 7
     'http', 'api/dns', 'connection', 'runner', 'image', 'backup', 'diagnose', # layer 8
     'api/consul', 'api/v1', 'api/ui', 'deploy', 'admin',                      # layer 9
+    'bus', 'earn/daemon',                                                     # layer 10
 ]
 foreach folder : folders
     if fs.exists('src' / folder / 'meson.build')

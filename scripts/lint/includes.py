@@ -32,29 +32,6 @@ FORBIDDEN = {"peer": {"os", "store", "spec", "view", "query"}}
 # All parts of a folder together: for those that speak of several.
 TOGETHER = {"control/control_internal.h": {"commands", "scaling", "healing", "bus", "requests", "access"}}
 
-# Files that still include src/cmd, for the command line's connection to the daemon, its arguments or its output.
-# This list may only shrink.
-USES_CMD = {
-    "src/bus/nats/bus_holder.c",
-    "src/bus/nats/bus_link.c",
-    "src/bus/nats/bus_open.c",
-    "src/bus/queues/bus_dead.c",
-    "src/bus/replicator/daemon/replicator_serve.c",
-    "src/bus/rpc/daemon/bus_call.c",
-    "src/bus/rpc/daemon/bus_call_many.c",
-    "src/bus/rpc/daemon/bus_caller.c",
-    "src/bus/rpc/daemon/bus_function.c",
-    "src/bus/rpc/daemon/bus_functions.c",
-    "src/bus/rules/daemon/bus_rule_do.c",
-    "src/bus/rules/daemon/bus_rule_test.c",
-    "src/bus/server/bus_grow.c",
-    "src/bus/server/bus_grow_claim.c",
-    "src/bus/server/bus_grow_restore.c",
-    "src/bus/server/bus_growing.c",
-    "src/bus/server/bus_watch.c",
-    "src/bus/topics/bus_topics.c",
-}
-
 ISO_C = {"assert", "ctype", "errno", "inttypes", "limits", "stdalign", "stdarg", "stdbool", "stddef", "stdint",
          "stdio", "stdlib", "stdnoreturn", "string"}
 # What layers that touch the world may take from libc beyond that (with sys/, linux/, net/, netinet/, arpa/).
@@ -135,11 +112,9 @@ def check(root):
         if folder in layers.PARTS and path.count("/") > 2 and path.split("/")[2] not in layers.PARTS[folder]:
             problems.append(f"{path}:1: {os.path.dirname(path)} has no place among PARTS of scripts/lib/layers.py")
         text = layers.read(root, path)
-        if path in USES_CMD and '#include "cmd/' not in text:
-            problems.append(f"{path}:1: it no longer includes src/cmd: remove it from USES_CMD in scripts/lint/includes.py")
         for number, line in enumerate(text.splitlines(), 1):
             match = INCLUDE.match(line)
-            if match and not (path in USES_CMD and match.group(2).startswith("cmd/")):
+            if match:
                 own, target = match.group(1) == '"', match.group(2)
                 wrong = wrong_own(folder, target, root) or wrong_part(path, target) if own else wrong_system(folder, target)
                 if wrong:

@@ -93,14 +93,9 @@ def include_of_an_add_on(root):
 
 @case
 def include_of_the_command_line(root):
-    listed = min(includes.USES_CMD)
     plant(root, "src/cmd/kith/ask.h", "")
-    plant(root, listed, '#include "cmd/kith/ask.h"\n')
     plant(root, "src/bus/queues/a.c", '#include "cmd/kith/ask.h"\n')
     only(includes.check(root), "src/bus/queues/a.c:1", "layer 11")
-    plant(root, "src/bus/queues/a.c", "")
-    plant(root, listed, "")
-    only(includes.check(root), listed, "USES_CMD")
 
 
 @case

@@ -1,5 +1,4 @@
 # Layer 11: the programs. What is listed here is made at the top of the build folder.
-version_dep = declare_dependency(compile_args: '-DKITH_VERSION="@0@"'.format(meson.project_version()))
 
 # Data that is no part of the repository lies beside the source tree.
 source_root_dep = declare_dependency(compile_args: '-DKITH_SOURCE_ROOT="@0@"'.format(meson.project_source_root()))
@@ -37,14 +36,7 @@ programs += {'kith-profile': {
     'install': get_option('libexecdir') / 'kith',
 }}
 
-# libpgm is behind libzmq, out of the linker's sight: what it is to find in the program has to be exported by name.
-protocols_dep = declare_dependency(
-    sources: files('kithd/protocols.c'),
-    link_args: '-Wl,--export-dynamic-symbol=getprotobyname_r',
-)
-
 kith_files = files(
-    '../bus/server/bus_growing.c',
     'kith/access/access.c',
     'kith/access/audit.c',
     'kith/access/issuers.c',
@@ -73,7 +65,6 @@ kith_files = files(
     'kith/deploy/stacks.c',
     'kith/exec.c',
     'kith/groups.c',
-    'kith/hand_over.c',
     'kith/help.c',
     'kith/hosts/bridges.c',
     'kith/hosts/member.c',
@@ -117,85 +108,34 @@ kith_files = files(
     'kith/verbs_trust.c',
     'kith/verbs_volume.c',
 )
-kith_deps = [kith_admin_dep, kith_bus_rpc_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_deploy_dep, kith_image_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
+kith_deps = [kith_admin_dep, kith_bus_dep, kith_client_dep, kith_compose_dep, kith_connection_dep, kith_control_dep, kith_deploy_dep, kith_image_dep, kith_metrics_forecast_dep, kith_oidc_dep, kith_profiler_show_dep, kith_remote_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, kith_store_dep, version_dep, curl_header, jansson, sodium, zstd]
 kith_parts = static_library('kith_parts', kith_files, include_directories: kith_inc, implicit_include_directories: false,
                             c_args: system_args, dependencies: kith_deps)
+kith_parts_dep = declare_dependency(link_with: kith_parts, dependencies: kith_deps)
 programs += {'kith': {
-    'sources': files('kith/bus.c'),
-    'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep],
+    'sources': files('kith/main.c'),
+    'deps': [kith_parts_dep],
     'install': get_option('bindir'),
 }}
-# The same with a client of the message bus: `kith` calls it for the verbs about that.
+
+# The same with a client of the message bus. `kith` executes it for the commands of the bus.
 programs += {'kith-bus': {
     'sources': files(
+        'kith-bus/bus_calls.c',
         'kith-bus/bus_export.c',
-        'kith-bus/bus_make.c',
-        'kith-bus/bus_receive.c',
+        'kith-bus/bus_messages.c',
+        'kith-bus/bus_queues.c',
         'kith-bus/bus_rules.c',
-        'kith-bus/bus_send.c',
-        'kith-bus/bus_show.c',
-        'kith-bus/bus_streams.c',
-        'kith-bus/bus_verbs.c',
-        '../bus/nats/bus_holder.c',
-        '../bus/nats/bus_kinds.c',
-        '../bus/nats/bus_link.c',
-        '../bus/nats/bus_open.c',
-        '../bus/nats/nats.c',
-        '../bus/nats/nats_inbox.c',
-        '../bus/nats/nats_socket.c',
-        '../bus/queues/bus_dead.c',
-        '../bus/queues/bus_later.c',
-        '../bus/queues/bus_move.c',
-        '../bus/queues/bus_sweep.c',
-        '../bus/replicator/daemon/replicator_driver.c',
-        '../bus/replicator/daemon/replicator_serve.c',
-        '../bus/rpc/daemon/bus_call.c',
-        '../bus/rpc/daemon/bus_call_many.c',
-        '../bus/rpc/daemon/bus_caller.c',
-        '../bus/rpc/daemon/bus_function.c',
-        '../bus/rpc/daemon/bus_functions.c',
-        '../bus/rpc/daemon/bus_program.c',
-        '../bus/rules/daemon/bus_rule_calls.c',
-        '../bus/rules/daemon/bus_rule_do.c',
-        '../bus/rules/daemon/bus_rule_out.c',
-        '../bus/rules/daemon/bus_rule_seen.c',
-        '../bus/rules/daemon/bus_rule_serve.c',
-        '../bus/rules/daemon/bus_rule_source.c',
-        '../bus/rules/daemon/bus_rule_state.c',
-        '../bus/rules/daemon/bus_rule_test.c',
-        '../bus/rules/daemon/bus_tap.c',
-        '../bus/server/bus_grow.c',
-        '../bus/server/bus_grow_claim.c',
-        '../bus/server/bus_grow_restore.c',
-        '../bus/server/bus_meter.c',
-        '../bus/server/bus_metrics.c',
-        '../bus/server/bus_watch.c',
-        '../bus/topics/bus_topics.c',
+        'kith-bus/main.c',
     ),
-    'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, kith_bus_replicator_dep, kith_bus_rule_file_dep, kith_bus_wire_dep, gnutls, jansson, sodium],
+    'deps': [kith_parts_dep, kith_bus_dep],
     'install': get_option('libexecdir') / 'kith',
 }}
 
-# The same again, with a client of HTTP, for `kith earn`. It is in a package of its own.
+# The same with `kith earn`, in a package of its own.
 programs += {'kith-earn': {
-    'sources': files(
-        'kith-bus/bus_show.c',
-        'kith-earn/earn_place.c',
-        'kith-earn/earn_show.c',
-        'kith-earn/earn_verbs.c',
-        'kith/bus.c',
-        '../earn/daemon/earn_api.c',
-        '../earn/daemon/earn_decider.c',
-        '../earn/daemon/earn_fetch.c',
-        '../earn/daemon/earn_idle.c',
-        '../earn/daemon/earn_loan.c',
-        '../earn/daemon/earn_poller.c',
-        '../earn/daemon/earn_pools.c',
-        '../earn/daemon/earn_serve.c',
-        '../earn/daemon/earn_settings.c',
-        '../earn/daemon/earn_status.c',
-    ),
-    'deps': kith_deps + [declare_dependency(link_whole: kith_parts), protocols_dep, kith_earn_dep, kith_runtime_dep, jansson, sodium, threads],
+    'sources': files('kith-earn/earn_place.c', 'kith-earn/earn_show.c', 'kith-earn/earn_verbs.c'),
+    'deps': [kith_parts_dep, kith_earn_daemon_dep],
     'install': get_option('libexecdir') / 'kith',
 }}
 
@@ -234,6 +174,6 @@ programs += {'kithd': {
         'kithd/kithd_pages.c',
         'kithd/kithd_start.c',
     ),
-    'deps': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep, kith_http_dep, kith_api_dns_dep, kith_daemon_dep, kith_spec_dep, kith_store_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, protocols_dep, version_dep],
+    'deps': [kith_api_consul_dep, kith_api_v1_dep, kith_api_ui_dep, kith_http_dep, kith_api_dns_dep, kith_daemon_dep, kith_spec_dep, kith_store_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, version_dep],
     'install': get_option('sbindir'),
 }}

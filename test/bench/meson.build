@@ -11,11 +11,11 @@ executable(
 
 executable(
     'bench-calls',
-    ['bench_calls.c', '../../src/bus/nats/nats.c', '../../src/bus/nats/nats_socket.c', '../../src/bus/nats/nats_inbox.c'],
+    'bench_calls.c',
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    dependencies: [kith_bus_wire_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, kith_store_dep, kith_base_dep, gnutls, jansson, sodium, version_dep],
+    dependencies: [kith_bus_dep],
     build_by_default: false,
 )
 

@@ -28,13 +28,8 @@ fuzz_targets += {'schema': [kith_bus_rpc_dep]}
 fuzz_targets += {'json_exact': [kith_jsonschema_dep]}
 fuzz_targets += {'earn': [kith_earn_dep]}
 fuzz_targets += {'remote': [kith_remote_dep]}
-fuzz_targets += {'image': [kith_runtime_dep, kith_os_dep, kith_wire_dep, jansson, sodium, declare_dependency(sources: files(
-    '../../src/image/image_description.c',
-    '../../src/image/image_files.c',
-    '../../src/image/image_inspect.c',
-    '../../src/image/image_work.c',
-))]}
+fuzz_targets += {'image': [kith_image_dep]}
 fuzz_targets += {'rules': [kith_bus_rules_dep], 'rule_run': [kith_bus_rules_dep]}
 fuzz_targets += {'compose': [kith_compose_dep]}
 fuzz_targets += {'network': [kith_network_dep, kith_runtime_dep]}
-fuzz_targets += {'backup': [kith_view_dep, sodium, declare_dependency(sources: files('../../src/backup/secrets_file.c'))]}
+fuzz_targets += {'backup': [kith_backup_dep]}

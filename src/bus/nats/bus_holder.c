@@ -1,7 +1,6 @@
 #include "bus/nats/bus_holder.h"
 
 #include "bus/nats/bus_link.h"
-#include "cmd/kith/ask.h"
 #include "jsonschema/json_exact.h"
 #include "wire/gen/holder.h"
 
@@ -17,43 +16,27 @@ static struct get_bus_key request_of(const struct bus_holder *h, struct access_r
     return (struct get_bus_key){.needs = last, .needs_n = last->may != ACCESS_RIGHT_DENY};
 }
 
-/* Who may not change a stream asks for that very change, so that the audit log says what was refused. */
-static int refuse_change(struct kith *k)
+const struct bus *bus_holder_first_key(struct connection *conn, const struct bus_purpose *purpose,
+                                       int *ret_status)
 {
-    static const char *const verbs[] = {[BUS_CHANGE_KIND_STREAM_NEW] = "stream new",
-                                        [BUS_CHANGE_KIND_STREAM_RM] = "stream rm",
-                                        [BUS_CHANGE_KIND_QUEUE_NEW] = "queue new",
-                                        [BUS_CHANGE_KIND_QUEUE_RM] = "queue rm",
-                                        [BUS_CHANGE_KIND_QUEUE_RETRY] = "queue retry"};
-    struct bus_link b = {.k = k, .holder.is = true};
-
-    for (size_t i = 0; i < sizeof(verbs) / sizeof(*verbs); i++) {
-        if (strcmp(k->verb->name, verbs[i]) == 0 &&
-            !bus_may(&b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
-            return bus_announce(&b, (enum bus_change_kind)i);
-    }
-    return KITH_DONE;
-}
-
-const struct bus *bus_holder_first_key(struct kith *k, int *ret_status)
-{
-    static const char *const modest[] = {"send", "receive", "queue", "stream", "call", "call many"};
     struct access_rule all = {ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)};
-    struct get_bus_key request = {.needs = &all, .needs_n = 1};
+    struct get_bus_key request = {.needs = &all, .needs_n = !purpose->limited};
+    struct bus_link b = {.conn = conn, .holder.is = true};
 
-    for (size_t i = 0; i < sizeof(modest) / sizeof(*modest); i++) {
-        if (strcmp(k->verb->name, modest[i]) == 0)
-            request.needs_n = 0;
-    }
-    *ret_status = refuse_change(k);
-    return *ret_status ? NULL : ask(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
+    *ret_status = KITH_DONE;
+    /* A client that may not make its change requests it anyway, so that the audit log records what was refused. */
+    if (purpose->stream && !bus_may(&b, all.may, all.on))
+        *ret_status = bus_announce(&b, purpose->change, purpose->stream);
+    return *ret_status ? NULL
+                       : connection_request(conn, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
 }
 
-const struct bus *bus_holder_key(struct kith *k, const struct bus_holder *h, bool *ret_refused)
+const struct bus *bus_holder_key(struct connection *conn, const struct bus_holder *h,
+                                 bool *ret_refused)
 {
     struct access_rule last;
     struct get_bus_key request = request_of(h, &last);
-    struct ask a = ask_once(k, WIRE_GET_BUS_KEY, &request, ASK_TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_BUS_KEY, &request, ASK_TIMEOUT_MS);
     const struct failed *f = a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
 
     *ret_refused = f && f->code != FAIL_CODE_BUSY && f->code != FAIL_CODE_NOT_READY;
@@ -67,7 +50,7 @@ const struct bus *bus_holder_key(struct kith *k, const struct bus_holder *h, boo
 static bool is_behind(struct bus_link *b, struct bytes edition)
 {
     const char *chunks = nats_chunks(b->nats);
-    struct bytes subject = bytes_str(arena_printf(&b->k->mem, "%.*s" BYTES_FMT,
+    struct bytes subject = bytes_str(arena_printf(b->conn->mem, "%.*s" BYTES_FMT,
                                                   (int)(strrchr(chunks, '.') + 1 - chunks), chunks,
                                                   BYTES_ARG(edition)));
     kith_time until_us = clock_now_us() + ECHO_US;
@@ -96,7 +79,8 @@ static int need(struct bus_link *b, enum access_right right, struct access_objec
     if (!h->is || was_needed(h, right, on))
         return KITH_DONE;
     for (;;) {
-        const struct bus *says = ask(b->k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, &status);
+        const struct bus *says =
+            connection_request(b->conn, WIRE_GET_BUS_KEY, &request, WIRE_BUS, &status);
 
         if (!says)
             return status;
@@ -108,7 +92,7 @@ static int need(struct bus_link *b, enum access_right right, struct access_objec
         if (clock_now_us() >= b->until_us)
             return kith_failed("the message bus did not load this token's permissions in time: "
                                "see `kith why kith-nats`");
-        bus_pause();
+        ask_pause();
     }
     h->need = *request.needs;
     if (on.name.len)
@@ -175,8 +159,8 @@ bool bus_may(struct bus_link *b, enum access_right right, struct access_object o
     if (!b->holder.is)
         return true;
     int status;
-    const struct may_told *says =
-        ask(b->k, WIRE_ASK_MAY, &(struct ask_may){.need = {right, on}}, WIRE_MAY_TOLD, &status);
+    const struct may_told *says = connection_request(
+        b->conn, WIRE_ASK_MAY, &(struct ask_may){.need = {right, on}}, WIRE_MAY_TOLD, &status);
 
     return says && says->allowed;
 }

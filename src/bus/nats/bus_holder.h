@@ -6,12 +6,13 @@
  * these functions do nothing.
  */
 #include "auth/authority.h"
+#include "wire/gen/audit.h"
 #include "wire/gen/client.h"
 
 #include <jansson.h>
 
 struct bus_link;
-struct kith;
+struct connection;
 
 struct bus_holder { /* zeroed: it has no token */
     bool is;
@@ -21,11 +22,18 @@ struct bus_holder { /* zeroed: it has no token */
     char edition[BUS_EDITION_MAX + 1]; /* of its rights, that the server was last found to have */
 };
 
-/* Its key, when a verb begins. Those that use single topics and streams say later which; all others need `run` on
- * everything. NULL: *ret_status, and it has been said. */
-const struct bus *bus_holder_first_key(struct kith *k, int *ret_status);
+struct bus_purpose {             /* zeroed: it needs `run` on everything */
+    bool limited;                /* it names its subjects and streams later */
+    const char *stream;          /* the stream or queue that it is going to change, or NULL */
+    enum bus_change_kind change; /* of that */
+};
+
+/* The key for the first connection. NULL: the error has been reported, and *ret_status is the exit status. */
+const struct bus *bus_holder_first_key(struct connection *conn, const struct bus_purpose *purpose,
+                                       int *ret_status);
 /* Its key, for what it needed last. NULL: there is none now; *ret_refused: nor later, which has been said. */
-const struct bus *bus_holder_key(struct kith *k, const struct bus_holder *h, bool *ret_refused);
+const struct bus *bus_holder_key(struct connection *conn, const struct bus_holder *h,
+                                 bool *ret_refused);
 
 /* Before it publishes to a subject, also one of JetStream. An exit status; KITH_FAILED has been said. It may wait, and
  * drops messages that come meanwhile. */

@@ -2,14 +2,10 @@
 #include "bus/nats/bus_link.h"
 #include "base/base64.h"
 #include "bus/server/bus_growing.h"
-#include "cmd/kith/ask.h"
-#include "store/identity.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#define PAUSE_NS   300000000L
 #define ATTEMPT_US (2 * KITH_SEC)
 #define LONG_US    (10 * KITH_SEC) /* after which who waits for ever looks for another server */
 #define PAGE       256             /* streams of one answer */
@@ -20,16 +16,6 @@
 #define ID_IN_PROCESS 10158 /* likewise: this id is on its way to the other servers */
 #define TOO_MANY      429   /* as of HTTP */
 #define NO_LEADER     "the message bus is temporarily unavailable: see `kith logs kith-nats`"
-
-void bus_pause(void)
-{
-    nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
-}
-
-struct ulid bus_fresh_id(void)
-{
-    return identity_fresh_id(clock_wall_us() / KITH_MS);
-}
 
 /* ---- requests ---- */
 
@@ -124,7 +110,7 @@ int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *re
             return KITH_FAILED;
         if (clock_now_us() >= b->until_us)
             return bus_failed(b, NATS_LATE);
-        bus_pause();
+        ask_pause();
     }
 }
 
@@ -140,7 +126,7 @@ static json_t *again_and_again(struct bus_link *b, struct nats_message m, struct
             refuse(ret, BUS_UNAVAILABLE, NO_LEADER);
             return NULL;
         }
-        bus_pause();
+        ask_pause();
     }
 }
 
@@ -203,13 +189,13 @@ json_t *bus_list_streams(struct bus_link *b)
     return all;
 }
 
-int bus_announce(struct bus_link *b, enum bus_change_kind kind)
+int bus_announce(struct bus_link *b, enum bus_change_kind kind, const char *name)
 {
-    struct bus_change request = {.kind = kind, .name = bytes_str(kith_word(b->k, 0))};
+    struct bus_change request = {.kind = kind, .name = bytes_str(name)};
     int status = KITH_DONE;
 
     if (!getenv("KITH_MESSAGES")) /* with a folder of keys there may be no peer */
-        (void)ask(b->k, WIRE_BUS_CHANGE, &request, WIRE_DONE, &status);
+        (void)connection_request(b->conn, WIRE_BUS_CHANGE, &request, WIRE_DONE, &status);
     return status;
 }
 
@@ -234,7 +220,7 @@ struct bytes bus_growth(struct bus_link *b)
     bool may =
         bus_may(b, ACCESS_RIGHT_READ, authority_one(OBJECT_KIND_KEY, bytes_str(BUS_GROWING_KEY)));
 
-    return may ? bus_growing_read(b->k) : (struct bytes){0};
+    return may ? bus_growing_read(b->conn) : (struct bytes){0};
 }
 
 bool bus_growing_told(struct bus_link *b, struct bytes name)
@@ -408,4 +394,18 @@ int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stre
     read_stored(ret, answer, mem);
     json_decref(answer);
     return 0;
+}
+
+bool bus_is_own(const char *stream)
+{
+    return strcmp(stream, BUS_DEAD) == 0 || strncmp(stream, "KITH-", 5) == 0 ||
+           strncmp(stream, "KV_KITH-", 8) == 0 || strncmp(stream, "$MQTT_", 6) == 0;
+}
+
+bool bus_is_queue(const json_t *info)
+{
+    const char *kept =
+        json_string_value(json_object_get(json_object_get(info, "config"), "retention"));
+
+    return kept && strcmp(kept, "workqueue") == 0;
 }

@@ -6,22 +6,17 @@
  * A queue is a stream whose messages are removed once they are acknowledged, with one consumer, BUS_WORKERS, that all
  * workers share. Functions return the exit status, and have reported any error.
  */
-#include "base/arena.h"
-#include "base/traceparent.h"
 #include "bus/nats/bus_holder.h"
 #include "bus/nats/nats.h"
 #include "bus/wire/bus_names.h"
+#include "connection/connection.h"
 #include "control/bus/bus_service.h" /* BUS_ADVISORIES */
-#include "os/clock.h"
-#include "view/diagnostics.h"
 #include "wire/gen/audit.h"
 
 #include <jansson.h>
 
-struct kith; /* the command that is running, and its connection to the daemon */
-
 struct bus_link {
-    struct kith *k;
+    struct connection *conn;
     struct nats *nats;
     kith_time until_us; /* of requests */
     kith_time
@@ -35,20 +30,24 @@ struct bus_link {
 
 /* As the operator or the holder of a token, by what the peer says; or as who $KITH_MESSAGES names: a folder with
  * messages.nk, messages-ca.pem and messages-servers. */
-int bus_open(struct bus_link *ret, struct kith *k);
+int bus_open(struct bus_link *ret, struct connection *conn);
 /* The same for who only makes requests: when a server is silent the next one is asked, beginning with `turn`. */
-int bus_open_roaming(struct bus_link *ret, struct kith *k, unsigned turn);
-bool bus_open_quietly(struct bus_link *ret, struct kith *k); /* likewise; false: nothing is said */
+int bus_open_roaming(struct bus_link *ret, struct connection *conn, unsigned turn);
+/* bus_open_roaming() for a client that names its subjects and streams later (bus_holder.h). The other functions
+ * require a token to have `run` on everything. */
+int bus_open_limited(struct bus_link *ret, struct connection *conn);
+/* bus_open_roaming() before a change of a stream or queue, so that the audit log also records a refusal. */
+int bus_open_to_change(struct bus_link *ret, struct connection *conn, enum bus_change_kind kind,
+                       const char *name);
+bool bus_open_quietly(struct bus_link *ret,
+                      struct connection *conn); /* likewise; false: nothing is said */
 /* The connection is lost, or its server silent: opens another one, until requests are late. */
 int bus_open_again(struct bus_link *b);
 /* For services whose work is tied to connections: whenever `work` fails it begins anew, with the next server first. It
  * is given up, so that Kith shows that something is wrong, when it fails at once several times in a row. */
-int bus_work_roaming(struct kith *k, int (*work)(struct kith *k, unsigned turn));
+int bus_work_roaming(struct connection *conn, int (*work)(struct connection *conn, unsigned turn));
 void bus_close(struct bus_link *b);
 void bus_renew(struct bus_link *b); /* requests have their whole time again */
-
-void bus_pause(void); /* about a third of a second, before a retry */
-struct ulid bus_fresh_id(void);
 
 /* Makes a request until it is answered, also by another server: `request` is nats_request() or nats_pull(). */
 int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *ret,
@@ -119,14 +118,15 @@ bool bus_growing_told(struct bus_link *b, struct bytes name);
 int bus_dead_prepare(struct bus_link *b);
 /* Applies a service of one instance that runs this program with a key of its own; argv[0] is filled in, as is all of
  * *spec but its name, environment, user, partition, grace and rights. */
-int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, uint32_t argv_n);
+int bus_run_own(struct connection *conn, struct service_spec *spec, struct bytes *argv,
+                uint32_t argv_n);
 int bus_dead_stream(struct bus_link *b); /* the stream of dead letters alone */
 /* Has a service run `kith-bus GROUP serve`, with a key that may do everything on the bus, unless it is there. */
-int bus_helper_apply(struct kith *k, const char *name, const char *group);
-bool bus_has_service(struct kith *k, const char *name);
+int bus_helper_apply(struct connection *conn, const char *name, const char *group);
+bool bus_has_service(struct connection *conn, const char *name);
 /* For a service that starts as root: connects with the peer of this host, whose socket is root's; then it changes to
  * its own user id. */
-int bus_own_peer(struct kith *k);
+int bus_own_peer(struct connection *conn);
 int bus_drop_root(const char *service);
 /* How many dead ones a queue has. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
@@ -137,8 +137,8 @@ bool bus_is_own(const char *stream);   /* one that Kith itself needs */
 /* Appends the header that passes a trace on, if there is one; and the trace that a message is a part of. */
 void bus_trace_write(struct buf *headers, struct traceparent trace);
 struct traceparent bus_trace_read(const struct nats_frame *f);
-/* Before the stream or queue that the verb names is changed: has the peer write that into its audit log. */
-int bus_announce(struct bus_link *b, enum bus_change_kind kind);
+/* Before a stream or queue is changed: has the daemon record that in its audit log. */
+int bus_announce(struct bus_link *b, enum bus_change_kind kind, const char *name);
 /* 3 where there are three servers. */
 int bus_replicas(const struct bus_link *b);
 /* Says so where the servers are of a version that is known to lose messages. */
@@ -156,24 +156,30 @@ void bus_warn_of_version(const struct bus_link *b);
 #define BUS_NOT_RUN "Kith-Not-Run"
 struct function_book;
 /* What the peer says of services, and what answers on the bus beside these; `b` NULL: the former alone. */
-void bus_learn_functions(struct kith *k, struct bus_link *b, struct function_book *ret);
+void bus_learn_functions(struct connection *conn, struct bus_link *b, struct function_book *ret);
+/* The same, with its own connection to the bus if that is running and the caller may use it. */
+int bus_find_functions(struct connection *conn, struct function_book *ret);
 
-/* The commands and services that src/bus implements. */
-int bus_functions(struct kith *k);
-int bus_functions_openapi(struct kith *k);
-int bus_function_serve(struct kith *k); /* what runs the programs of `run: {function: ...}` */
-int bus_call(struct kith *k);
-int bus_call_many(struct kith *k);
-int bus_queue_retry(struct kith *k);
-int bus_grow(struct kith *k);
-int bus_watch(struct kith *k); /* what the service kith-nats runs */
-int bus_topics_join(struct kith *k);
-int bus_topics_pass(struct kith *k);      /* what the service BUS_TOPICS runs */
-int bus_replicator_serve(struct kith *k); /* what the service kith-bridge runs */
-int bus_serve(struct kith *k);            /* what the service kith-bus runs */
-int bus_rule_test(struct kith *k);
-int bus_rule_do(struct kith *k);    /* what the service kith-do runs */
-int bus_rule_serve(struct kith *k); /* what the service kith-rules runs */
+/* Turns one server into three. Streams are saved in `directory` meanwhile, and a repeated call resumes from there. */
+int bus_grow(struct connection *conn, const char *directory, bool force);
+
+struct bus_topics { /* patterns of pub/sub topics, at most 8 */
+    const char *const *patterns;
+    uint32_t count;
+};
+/* Applies the service BUS_TOPICS, which joins these topics with the subjects of the same names. */
+int bus_topics_join(struct connection *conn, struct bus_topics topics);
+
+/* The main loops of the bus's services. `argv` ends with NULL. */
+int bus_watch(const char *address,
+              char *const *argv); /* kith-nats: becomes the server `argv` at ADDR:PORT */
+int bus_function_serve(struct connection *conn,
+                       char *const *argv); /* a service with `run: {function: ...}` */
+int bus_topics_pass(struct connection *conn, struct bus_topics topics); /* BUS_TOPICS */
+int bus_replicator_serve(struct connection *conn);                      /* kith-bridge */
+int bus_serve(struct connection *conn);                                 /* kith-bus */
+int bus_rule_do(struct connection *conn);                               /* kith-do */
+int bus_rule_serve(struct connection *conn);                            /* kith-rules */
 
 /* What the service does, by so many connections, until the time is over; it goes on where it was with the next call.
  * False: a connection is lost or silent; what was on its way is forgotten, and the next call may bring others.

@@ -1,6 +1,5 @@
 /* The way to the message bus: who one is there, and at which of its servers. */
 #include "bus/nats/bus_link.h"
-#include "cmd/kith/ask.h"
 #include "os/file.h"
 #include "pki/keys.h"
 
@@ -71,23 +70,23 @@ static int by_folder(struct bus *ret, const char *folder)
     return status;
 }
 
-/* `quiet`: once, and without a word. */
-static int by_peer(struct bus *ret, struct kith *k, bool quiet)
+/* Without a purpose it is a reconnect: one attempt, which reports nothing. */
+static int by_peer(struct bus *ret, struct connection *conn, const struct bus_purpose *purpose)
 {
     struct get_bus request = {0};
     int status = KITH_FAILED;
     const struct bus *says;
 
-    if (quiet) {
-        struct ask a = ask_once(k, WIRE_GET_BUS, &request, ASK_TIMEOUT_MS);
+    if (!purpose) {
+        struct ask a = connection_try(conn, WIRE_GET_BUS, &request, ASK_TIMEOUT_MS);
 
         says = a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.answer : NULL;
         if (!says || !says->servers_n || !says->key.len)
             return KITH_FAILED;
     } else {
-        says = connection_find_bus(&k->conn, /* service= */ NULL, &status);
+        says = connection_find_bus(conn, /* service= */ NULL, &status);
         if (says && says->holder)
-            says = bus_holder_first_key(k, &status);
+            says = bus_holder_first_key(conn, purpose, &status);
     }
     if (!says)
         return status;
@@ -114,11 +113,11 @@ static int connect_as(struct bus_link *b, const struct bus *who, struct buf *why
                                         .key = who->key,
                                         .authority = who->authority,
                                         .tunnel = through_ssh,
-                                        .tunnel_user = &b->k->conn,
+                                        .tunnel_user = b->conn,
                                         .name = who->holder ? who->user
                                                             : bytes_str(name ? name : "$operator")},
                   b->until_us, why);
-    arena_reset(&b->k->mem);
+    arena_reset(b->conn->mem);
     return b->nats ? KITH_DONE : KITH_FAILED;
 }
 
@@ -128,14 +127,15 @@ static bool is_key_unknown(const char *why)
     return strstr(why, "Authorization Violation") || strstr(why, "has closed the connection");
 }
 
-static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
+static int open_first(struct bus_link *ret, struct connection *conn, unsigned turn,
+                      struct bus_purpose purpose)
 {
     const char *folder = getenv("KITH_MESSAGES");
     struct bus who = {0};
     struct buf why = {0};
-    int status = folder ? by_folder(&who, folder) : by_peer(&who, k, /* quiet= */ false);
+    int status = folder ? by_folder(&who, folder) : by_peer(&who, conn, &purpose);
 
-    *ret = (struct bus_link){.k = k, .turn = turn, .holder.is = who.holder};
+    *ret = (struct bus_link){.conn = conn, .turn = turn, .holder.is = who.holder};
     bus_renew(ret);
     if (status == KITH_DONE && connect_as(ret, &who, &why))
         status =
@@ -146,17 +146,35 @@ static int open_first(struct bus_link *ret, struct kith *k, unsigned turn)
     return status;
 }
 
-int bus_open(struct bus_link *ret, struct kith *k)
+int bus_open(struct bus_link *ret, struct connection *conn)
 {
-    return open_first(ret, k, /* turn= */ 0);
+    return open_first(ret, conn, /* turn= */ 0, (struct bus_purpose){0});
 }
 
-int bus_open_roaming(struct bus_link *ret, struct kith *k, unsigned turn)
+static int open_roaming(struct bus_link *ret, struct connection *conn, unsigned turn,
+                        struct bus_purpose purpose)
 {
-    int status = open_first(ret, k, turn);
+    int status = open_first(ret, conn, turn, purpose);
 
     ret->roams = true;
     return status;
+}
+
+int bus_open_roaming(struct bus_link *ret, struct connection *conn, unsigned turn)
+{
+    return open_roaming(ret, conn, turn, (struct bus_purpose){0});
+}
+
+int bus_open_limited(struct bus_link *ret, struct connection *conn)
+{
+    return open_roaming(ret, conn, /* turn= */ 0, (struct bus_purpose){.limited = true});
+}
+
+int bus_open_to_change(struct bus_link *ret, struct connection *conn, enum bus_change_kind kind,
+                       const char *name)
+{
+    return open_roaming(ret, conn, /* turn= */ 0,
+                        (struct bus_purpose){.stream = name, .change = kind});
 }
 
 /* Each of them once. KITH_DONE also when none answers. */
@@ -166,24 +184,24 @@ static int try_servers(struct bus_link *b)
     struct bus who = {0};
     struct buf why = {0};
     bool refused = false;
-    const struct bus *own = b->holder.is ? bus_holder_key(b->k, &b->holder, &refused) : NULL;
+    const struct bus *own = b->holder.is ? bus_holder_key(b->conn, &b->holder, &refused) : NULL;
 
     if (refused || (folder && by_folder(&who, folder)))
         return KITH_FAILED;
     if (own)
         connect_as(b, own, &why);
-    else if (folder || by_peer(&who, b->k, /* quiet= */ true) == KITH_DONE)
+    else if (folder || by_peer(&who, b->conn, /* purpose= */ NULL) == KITH_DONE)
         connect_as(b, &who, &why);
     buf_deinit(&why);
     return KITH_DONE;
 }
 
-bool bus_open_quietly(struct bus_link *ret, struct kith *k)
+bool bus_open_quietly(struct bus_link *ret, struct connection *conn)
 {
-    struct ask a = ask_once(k, WIRE_GET_BUS, &(struct get_bus){0}, ASK_TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_BUS, &(struct get_bus){0}, ASK_TIMEOUT_MS);
     const struct bus *says = a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.answer : NULL;
 
-    *ret = (struct bus_link){.k = k, .roams = true, .holder.is = says && says->holder};
+    *ret = (struct bus_link){.conn = conn, .roams = true, .holder.is = says && says->holder};
     bus_renew(ret);
     if (says && says->holder) /* servers learn of a token's key in a moment */
         return says->servers_n &&
@@ -206,7 +224,7 @@ int bus_open_again(struct bus_link *b)
         if (!told && b->end_us)
             kith_tell("kith: no server of the message bus can be reached: waiting for one");
         told = true;
-        bus_pause();
+        ask_pause();
     }
     if (b->nats && told && b->end_us)
         kith_tell("kith: the message bus is back");
@@ -221,7 +239,7 @@ void bus_renew(struct bus_link *b)
     if (b->end_us)
         b->until_us = b->end_us > soonest_us ? b->end_us : soonest_us;
     else
-        b->until_us = clock_now_us() + ask_timeout_ms(b->k, REQUEST_MS) * KITH_MS;
+        b->until_us = clock_now_us() + connection_timeout_ms(b->conn, REQUEST_MS) * KITH_MS;
 }
 
 int bus_replicas(const struct bus_link *b)

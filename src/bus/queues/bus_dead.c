@@ -1,8 +1,7 @@
 /* Dead letters: what they need, and how people bring them back. bus_move.c moves them. */
+#include "bus/queues/bus_streams.h"
 #include "bus/queues/bus_sweep.h"
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith/ask.h"
 #include "control/catalog/bus.h"
 
 #include <stdio.h>
@@ -71,20 +70,21 @@ static int create_all(struct bus_link *b)
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
     }
 
-int bus_work_roaming(struct kith *k, int (*work)(struct kith *k, unsigned turn))
+int bus_work_roaming(struct connection *conn, int (*work)(struct connection *conn, unsigned turn))
 {
     for (unsigned turn = 0, at_once = 0;; turn++) {
         kith_time began_us = clock_now_us();
-        int status = work(k, turn);
+        int status = work(conn, turn);
 
         at_once = clock_now_us() - began_us < AT_ONCE_US ? at_once + 1 : 0;
         if (status == KITH_DONE || at_once == AT_ONCE_MAX)
             return status;
-        bus_pause();
+        ask_pause();
     }
 }
 
-int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, uint32_t argv_n)
+int bus_run_own(struct connection *conn, struct service_spec *spec, struct bytes *argv,
+                uint32_t argv_n)
 {
     static const struct bytes wants[] = {TEXT("kith-nats")};
     static const struct pair require[] = {{.key = TEXT("messages"), .value = TEXT("on")}};
@@ -111,12 +111,13 @@ int bus_run_own(struct kith *k, struct service_spec *spec, struct bytes *argv, u
         (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3, .per_ms = 600000};
     if (!spec->stop.grace_ms)
         spec->stop.grace_ms = 10000;
-    struct apply request = {.id = bus_fresh_id(), .specs = spec, .specs_n = 1};
+    struct apply request = {.id = ask_fresh_id(), .specs = spec, .specs_n = 1};
 
-    return ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status) ? KITH_DONE : status;
+    return connection_request(conn, WIRE_APPLY, &request, WIRE_CHANGED, &status) ? KITH_DONE
+                                                                                 : status;
 }
 
-static int apply_service(struct kith *k, const char *name, const char *group)
+static int apply_service(struct connection *conn, const char *name, const char *group)
 {
     static const struct pair env[] = {{.key = TEXT("KITH_MESSAGES"), .value = TEXT(".")}};
     struct bytes argv[] = {{0}, bytes_str(group), TEXT("serve")};
@@ -124,27 +125,28 @@ static int apply_service(struct kith *k, const char *name, const char *group)
     struct service_spec spec = {.name = bytes_str(name), .env = env, .env_n = 1};
 
     spec.stop.grace_ms = BUS_USUAL_MS + 10000; /* rules wait for the calls that are out */
-    return bus_run_own(k, &spec, argv, 3);
+    return bus_run_own(conn, &spec, argv, 3);
 }
 
-bool bus_has_service(struct kith *k, const char *name)
+bool bus_has_service(struct connection *conn, const char *name)
 {
-    struct ask a = ask_once(k, WIRE_GET_SERVICES,
-                            &(struct get_services){.service = bytes_str(name)}, ASK_TIMEOUT_MS);
+    struct ask a =
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(name)},
+                       ASK_TIMEOUT_MS);
 
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
 }
 
-int bus_helper_apply(struct kith *k, const char *name, const char *group)
+int bus_helper_apply(struct connection *conn, const char *name, const char *group)
 {
-    return bus_has_service(k, name) ? KITH_DONE : apply_service(k, name, group);
+    return bus_has_service(conn, name) ? KITH_DONE : apply_service(conn, name, group);
 }
 
 int bus_dead_prepare(struct bus_link *b)
 {
     int status = create_all(b);
 
-    return status ? status : bus_helper_apply(b->k, BUS_HELPER, "queue");
+    return status ? status : bus_helper_apply(b->conn, BUS_HELPER, "queue");
 }
 
 /* Until a connection is lost. */
@@ -156,7 +158,7 @@ static int move_and_sweep(struct bus_link *links, unsigned turn)
     for (size_t i = 0; i < BUS_LINKS; i++)
         all[i] = links[i].nats;
     while (bus_move(all, clock_now_us() + SWEEP_EVERY)) {
-        if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].k, turn) == KITH_DONE)
+        if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].conn, turn) == KITH_DONE)
             sweep_queues(&sweep);
     }
     sweep_deinit(&sweep);
@@ -164,15 +166,15 @@ static int move_and_sweep(struct bus_link *links, unsigned turn)
         "a server of the message bus is down or does not respond: trying the next one");
 }
 
-static int serve(struct kith *k, unsigned turn)
+static int serve(struct connection *conn, unsigned turn)
 {
     struct bus_link links[BUS_LINKS] = {0};
-    int status = bus_open_roaming(&links[0], k, turn);
+    int status = bus_open_roaming(&links[0], conn, turn);
 
     if (status == KITH_DONE)
         status = create_all(&links[0]);
     for (size_t i = 1; status == KITH_DONE && i < BUS_LINKS; i++)
-        status = bus_open_roaming(&links[i], k, links[0].turn);
+        status = bus_open_roaming(&links[i], conn, links[0].turn);
     if (status == KITH_DONE)
         status = move_and_sweep(links, links[0].turn);
     for (size_t i = 0; i < BUS_LINKS; i++)
@@ -180,9 +182,9 @@ static int serve(struct kith *k, unsigned turn)
     return status;
 }
 
-int bus_serve(struct kith *k)
+int bus_serve(struct connection *conn)
 {
-    return bus_work_roaming(k, serve);
+    return bus_work_roaming(conn, serve);
 }
 
 /* ---- what people do with them ---- */
@@ -325,28 +327,19 @@ static int check_known(struct bus_link *b, const char *name)
                : kith_failed("there is no queue %s: `kith queue` lists them", name);
 }
 
-int bus_queue_retry(struct kith *k)
+int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count)
 {
     static struct retry t; /* too large for the stack */
-    const char *name = kith_word(k, 0);
-    struct bus_link b = {0};
-    uint64_t done = 0;
-    int status = bus_check_name(k, name);
+    int status = bus_announce(b, BUS_CHANGE_KIND_QUEUE_RETRY, name);
 
+    *ret_count = 0;
     if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
-    if (status == KITH_DONE)
-        status = bus_announce(&b, BUS_CHANGE_KIND_QUEUE_RETRY);
-    if (status == KITH_DONE)
-        status = retry_all(&b, &t, name, &done);
-    if (status && done)
+        status = retry_all(b, &t, name, ret_count);
+    if (status && *ret_count)
         kith_tell("%llu were requeued; the others are still dead letters",
-                  (unsigned long long)done);
-    if (status == KITH_DONE && !done)
-        status = check_known(&b, name);
+                  (unsigned long long)*ret_count);
+    if (status == KITH_DONE && !*ret_count)
+        status = check_known(b, name);
     arena_deinit(&t.mem);
-    bus_close(&b);
-    return status ? status
-                  : bus_show_one(
-                        k, json_pack("{s:s, s:I}", "queue", name, "retried", (json_int_t)done));
+    return status;
 }

@@ -15,7 +15,6 @@
 
 #include "base/subject.h"
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
 #include "connection/wait.h"
 #include "control/bus/bus_service.h"
 #include "control/catalog/bus.h"
@@ -28,10 +27,10 @@
 #include <string.h>
 #include <unistd.h>
 
-const char *grow_path(struct buf *ret, const struct kith *k, const char *name, const char *end)
+const char *grow_path(struct buf *ret, const struct grow *g, const char *name, const char *end)
 {
     buf_reset(ret);
-    buf_printf(ret, "%s/%s.%s", kith_word(k, 0), name, end);
+    buf_printf(ret, "%s/%s.%s", g->directory, name, end);
     return buf_cstr(ret);
 }
 
@@ -43,11 +42,11 @@ int grow_cannot(const char *what, const char *path, int error)
 /* ---- saving ---- */
 
 /* Its configuration, unless a former try has written it; then nobody can publish to it. */
-static int park(struct bus_link *b, const char *name, const json_t *config)
+static int park(struct grow *g, const char *name, const json_t *config)
 {
     struct buf path = {0};
     const char *first = json_string_value(json_array_get(json_object_get(config, "subjects"), 0));
-    bool known = access(grow_path(&path, b->k, name, "json"), F_OK) == 0;
+    bool known = access(grow_path(&path, g, name, "json"), F_OK) == 0;
     int status = KITH_DONE;
 
     if (!known && first && bytes_starts(bytes_str(first), bytes_str(BUS_PARKED "."))) {
@@ -67,7 +66,7 @@ static int park(struct bus_link *b, const char *name, const json_t *config)
 
         json_object_set_new(parked, "subjects",
                             json_pack("[o]", json_sprintf(BUS_PARKED ".%s", name)));
-        status = bus_do(b, "STREAM.UPDATE", name, parked);
+        status = bus_do(&g->bus, "STREAM.UPDATE", name, parked);
     }
     buf_deinit(&path);
     return status;
@@ -97,12 +96,12 @@ static int write_chunks(struct bus_link *b, FILE *file)
 
 /* Chunks come by a connection of their own: they may overtake the answer to the request, and who waits for that drops
  * all else. They are subscribed to by their very name: servers wait 2 s for that, and a wildcard does not count. */
-static int fetch_snapshot(struct bus_link *b, const char *name, FILE *file)
+static int fetch_snapshot(struct grow *g, const char *name, FILE *file)
 {
-    struct ulid id = bus_fresh_id();
+    struct ulid id = ask_fresh_id();
     struct bus_link other = {0};
     char chunks[64];
-    int status = bus_open(&other, b->k);
+    int status = bus_open(&other, g->conn);
 
     if (status)
         return status;
@@ -112,7 +111,7 @@ static int fetch_snapshot(struct bus_link *b, const char *name, FILE *file)
 
     status =
         r ? bus_failed(&other, r)
-          : bus_do(b, "STREAM.SNAPSHOT", name,
+          : bus_do(&g->bus, "STREAM.SNAPSHOT", name,
                    json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK));
     if (status == KITH_DONE)
         status = write_chunks(&other, file);
@@ -120,18 +119,18 @@ static int fetch_snapshot(struct bus_link *b, const char *name, FILE *file)
     return status;
 }
 
-static int save(struct bus_link *b, const char *name, const json_t *config)
+static int save(struct grow *g, const char *name, const json_t *config)
 {
     struct buf temporary = {0}, path = {0};
-    FILE *file = fopen(grow_path(&temporary, b->k, name, "part"), "w");
+    FILE *file = fopen(grow_path(&temporary, g, name, "part"), "w");
     int status =
-        file ? fetch_snapshot(b, name, file) : grow_cannot("write", buf_cstr(&temporary), errno);
+        file ? fetch_snapshot(g, name, file) : grow_cannot("write", buf_cstr(&temporary), errno);
 
     (void)config;
     if (file)
         fclose(file);
     if (status == KITH_DONE) {
-        int r = file_replace(buf_cstr(&temporary), grow_path(&path, b->k, name, "snapshot"));
+        int r = file_replace(buf_cstr(&temporary), grow_path(&path, g, name, "snapshot"));
 
         status = r ? grow_cannot("write", buf_cstr(&path), -r) : KITH_DONE;
     }
@@ -149,10 +148,10 @@ static bool names_a_file(struct bytes name)
 }
 
 /* Calls `act` for each stream there is. */
-static int for_all(struct bus_link *b,
-                   int (*act)(struct bus_link *b, const char *name, const json_t *config))
+static int for_all(struct grow *g,
+                   int (*act)(struct grow *g, const char *name, const json_t *config))
 {
-    json_t *all = bus_list_streams(b);
+    json_t *all = bus_list_streams(&g->bus);
     const json_t *info;
     size_t i;
     int status = all ? KITH_DONE : KITH_FAILED;
@@ -162,50 +161,50 @@ static int for_all(struct bus_link *b,
         const json_t *config = json_object_get(info, "config");
         const char *name = json_string_value(json_object_get(config, "name"));
 
-        bus_renew(b);
+        bus_renew(&g->bus);
         if (status == KITH_DONE)
             status = name && names_a_file(bytes_str(name))
-                         ? act(b, name, config)
+                         ? act(g, name, config)
                          : kith_failed("a stream's name is not a valid file name");
     }
     json_decref(all);
     return status;
 }
 
-static int remove_one(struct bus_link *b, const char *name, const json_t *config)
+static int remove_one(struct grow *g, const char *name, const json_t *config)
 {
     (void)config;
-    return bus_do(b, "STREAM.DELETE", name, NULL);
+    return bus_do(&g->bus, "STREAM.DELETE", name, NULL);
 }
 
 /* It takes messages again, as before. */
-static int unpark_one(struct bus_link *b, const char *name, const json_t *config)
+static int unpark_one(struct grow *g, const char *name, const json_t *config)
 {
     struct buf path = {0};
-    json_t *former = json_load_file(grow_path(&path, b->k, name, "json"), 0, NULL);
+    json_t *former = json_load_file(grow_path(&path, g, name, "json"), 0, NULL);
 
     (void)config;
-    if (former && bus_do(b, "STREAM.UPDATE", name, former) == KITH_DONE) {
+    if (former && bus_do(&g->bus, "STREAM.UPDATE", name, former) == KITH_DONE) {
         unlink(buf_cstr(&path));
-        unlink(grow_path(&path, b->k, name, "snapshot"));
-        unlink(grow_path(&path, b->k, name, "part"));
+        unlink(grow_path(&path, g, name, "snapshot"));
+        unlink(grow_path(&path, g, name, "part"));
     }
     buf_deinit(&path);
     return KITH_DONE;
 }
 
 /* Nothing was removed yet: publishers need not wait until somebody has mended what is wrong. */
-static int save_all(struct bus_link *b)
+static int save_all(struct grow *g)
 {
-    int status = for_all(b, park);
+    int status = for_all(g, park);
 
     if (status == KITH_DONE)
-        status = for_all(b, save);
+        status = for_all(g, save);
     if (status == KITH_DONE)
         return status;
-    bus_close(b); /* it may be what is wrong */
-    if (bus_open(b, b->k) == KITH_DONE && for_all(b, unpark_one) == KITH_DONE &&
-        !grow_has_streams(b->k))
+    bus_close(&g->bus); /* it may be what is wrong */
+    if (bus_open(&g->bus, g->conn) == KITH_DONE && for_all(g, unpark_one) == KITH_DONE &&
+        !grow_has_streams(g))
         kith_tell("the message bus is unchanged");
     return status;
 }
@@ -222,11 +221,11 @@ static bool carries(const struct member_info *m)
 }
 
 /* Else the three would never have a majority. */
-static int check_hosts(struct kith *k)
+static int check_hosts(struct grow *g)
 {
     int status;
-    const struct member_list *all =
-        ask(k, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
+    const struct member_list *all = connection_request(
+        g->conn, WIRE_GET_MEMBERS, &(struct get_members){0}, WIRE_MEMBER_LIST, &status);
     struct bytes down = {0};
     uint32_t n = 0;
 
@@ -302,13 +301,14 @@ static void extend(struct service_spec *spec, struct arena *mem)
         spec->liveness = bus_service_keep_grown();
 }
 
-static int convert(struct kith *k)
+static int convert(struct grow *g)
 {
     struct bytes name = bytes_str(BUS_SERVICE);
     struct arena mem = {0};
     int status;
     const struct services *all =
-        ask(k, WIRE_GET_SERVICES, &(struct get_services){.service = name}, WIRE_SERVICES, &status);
+        connection_request(g->conn, WIRE_GET_SERVICES, &(struct get_services){.service = name},
+                           WIRE_SERVICES, &status);
 
     if (!all || !all->services_n || !all->services[0].spec)
         return status ? status : kith_failed("there is no service " BUS_SERVICE);
@@ -316,10 +316,10 @@ static int convert(struct kith *k)
 
     if (!replace_own(&spec))
         extend(&spec, &mem);
-    struct apply request = {.id = bus_fresh_id(), .specs = &spec, .specs_n = 1};
+    struct apply request = {.id = ask_fresh_id(), .specs = &spec, .specs_n = 1};
 
-    if (ask(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
-        status = wait_for_services(&k->conn,
+    if (connection_request(g->conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+        status = wait_for_services(g->conn,
                                    &(struct wait){.names = &name, .names_n = 1, .version = true},
                                    clock_now_us() + GROW_START_MS * KITH_MS);
     arena_deinit(&mem);
@@ -327,10 +327,10 @@ static int convert(struct kith *k)
 }
 
 /* Devices come back by themselves, and would find none of what they had subscribed. */
-static int check_devices(struct kith *k)
+static int check_devices(struct grow *g)
 {
     int status = KITH_DONE;
-    const struct bus *says = connection_find_bus(&k->conn, /* service= */ NULL, &status);
+    const struct bus *says = connection_find_bus(g->conn, /* service= */ NULL, &status);
 
     return says && says->mqtt_n ? kith_failed("MQTT is enabled: remove mqtt from `messages:` in "
                                               "kithd.yaml until the message bus has grown")
@@ -338,7 +338,7 @@ static int check_devices(struct kith *k)
 }
 
 /* Kith's own services would take streams that are away for removed, and make others of their names. */
-static int change_helpers(struct kith *k, enum command_kind kind)
+static int change_helpers(struct grow *g, enum command_kind kind)
 {
     static const char *const names[] = {BUS_BRIDGE, BUS_HELPER, BUS_RULE_HELPER,
                                         BUS_RULE_DO_HELPER};
@@ -346,77 +346,80 @@ static int change_helpers(struct kith *k, enum command_kind kind)
 
     for (size_t i = 0; status == KITH_DONE && i < sizeof(names) / sizeof(*names); i++) {
         struct change request = {
-            .id = bus_fresh_id(), .kind = kind, .service = bytes_str(names[i])};
+            .id = ask_fresh_id(), .kind = kind, .service = bytes_str(names[i])};
 
-        if (!bus_has_service(k, names[i]))
+        if (!bus_has_service(g->conn, names[i]))
             continue;
         kith_tell("%s %s", kind == COMMAND_KIND_STOP ? "stopping" : "starting", names[i]);
-        if (ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
-            status = wait_for_command(&k->conn, &request.id, clock_now_us() + GROW_WAIT_US);
+        if (connection_request(g->conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
+            status = wait_for_command(g->conn, &request.id, clock_now_us() + GROW_WAIT_US);
     }
     return status;
 }
 
 /* From one server with all streams to three without any. */
-static int empty_and_convert(struct bus_link *b)
+static int empty_and_convert(struct grow *g)
 {
-    struct kith *k = b->k;
-    int status = change_helpers(k, COMMAND_KIND_STOP);
+    int status = change_helpers(g, COMMAND_KIND_STOP);
 
-    bus_renew(b);
+    bus_renew(&g->bus);
     if (status == KITH_DONE)
-        status = save_all(b);
+        status = save_all(g);
     if (status == KITH_DONE)
-        status = for_all(b, remove_one);
-    bus_close(b);
+        status = for_all(g, remove_one);
+    bus_close(&g->bus);
     if (status == KITH_DONE)
-        status = convert(k);
+        status = convert(g);
     if (status == KITH_DONE)
-        status = bus_open(b, k);
-    if (status == KITH_DONE && !nats_server(b->nats)->clustered)
+        status = bus_open(&g->bus, g->conn);
+    if (status == KITH_DONE && !nats_server(g->bus.nats)->clustered)
         return kith_failed("a server still runs standalone: see `kith why " BUS_SERVICE "`");
     return status;
 }
 
 /* It is over, well or not, once the folder has no stream any more. */
-static int end_growth(struct kith *k, int status)
+static int end_growth(struct grow *g, int status)
 {
-    if (grow_has_streams(k)) {
+    if (grow_has_streams(g)) {
         kith_tell("the missing streams are saved in %s: run the same command again to continue",
-                  kith_word(k, 0));
+                  g->directory);
         return KITH_FAILED;
     }
-    int ended = grow_release(k);
+    int ended = grow_release(g);
 
     if (ended == KITH_DONE)
-        ended = change_helpers(k, COMMAND_KIND_START);
+        ended = change_helpers(g, COMMAND_KIND_START);
     return status ? status : ended;
 }
 
-int bus_grow(struct kith *k)
+static int grow(struct grow *g)
 {
-    struct bus_link b = {0};
-    int made = file_make_directory(kith_word(k, 0), 0700);
-    int status = made ? grow_cannot("make", kith_word(k, 0), -made) : check_hosts(k);
+    int made = file_make_directory(g->directory, 0700);
+    int status = made ? grow_cannot("make", g->directory, -made) : check_hosts(g);
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
-    bool single = status == KITH_DONE && !nats_server(b.nats)->clustered;
+        status = bus_open(&g->bus, g->conn);
+    bool single = status == KITH_DONE && !nats_server(g->bus.nats)->clustered;
 
     if (single)
-        status = check_devices(k);
+        status = check_devices(g);
     if (status == KITH_DONE)
-        status = grow_claim(k);
+        status = grow_claim(g);
     if (status) {
-        bus_close(&b);
+        bus_close(&g->bus);
         return status;
     }
     if (single)
-        status = empty_and_convert(&b);
+        status = empty_and_convert(g);
     if (status == KITH_DONE)
-        status = grow_restore(&b);
+        status = grow_restore(g);
     if (status == KITH_DONE)
-        bus_warn_of_version(&b);
-    bus_close(&b);
-    return end_growth(k, status);
+        bus_warn_of_version(&g->bus);
+    bus_close(&g->bus);
+    return end_growth(g, status);
+}
+
+int bus_grow(struct connection *conn, const char *directory, bool force)
+{
+    return grow(&(struct grow){.conn = conn, .directory = directory, .force = force});
 }

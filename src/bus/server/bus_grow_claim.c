@@ -1,7 +1,6 @@
 /* One growth at a time, and with one folder from its first step to its last (bus_growing.h). */
 #include "bus/server/bus_grow.h"
 #include "bus/server/bus_growing.h"
-#include "cmd/kith/ask.h"
 #include "os/file.h"
 #include "wire/gen/key.h"
 
@@ -40,13 +39,13 @@ static int lock_folder(const char *folder)
 }
 
 /* It lies in the folder, so that a copy of that on another host does as well. */
-static int find_id(struct buf *ret, struct kith *k)
+static int find_id(struct buf *ret, struct grow *g)
 {
     struct buf path = {0};
-    int r = file_read(ret, grow_path(&path, k, ID_FILE), ID_MAX);
+    int r = file_read(ret, grow_path(&path, g, ID_FILE), ID_MAX);
 
     if (r == FILE_ABSENT) {
-        struct ulid id = bus_fresh_id();
+        struct ulid id = ask_fresh_id();
 
         buf_str(ret, ulid_text(&id).s);
         r = file_write(buf_cstr(&path), buf_bytes(ret), 0600);
@@ -57,14 +56,15 @@ static int find_id(struct buf *ret, struct kith *k)
     return status;
 }
 
-static const struct keys_changed *change(struct kith *k, struct key_op op, int *ret_status)
+static const struct keys_changed *change(struct grow *g, struct key_op op, int *ret_status)
 {
     op.key = bytes_str(BUS_GROWING_KEY);
-    return ask(k, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1, .strict = true},
-               WIRE_KEYS_CHANGED, ret_status);
+    return connection_request(g->conn, WIRE_CHANGE_KEYS,
+                              &(struct change_keys){.ops = &op, .ops_n = 1, .strict = true},
+                              WIRE_KEYS_CHANGED, ret_status);
 }
 
-static int write_key(struct kith *k, struct bytes id)
+static int write_key(struct grow *g, struct bytes id)
 {
     char folder[PATH_MAX], host[HOST_NAME_MAX + 1] = "";
     struct buf value = {0};
@@ -72,17 +72,17 @@ static int write_key(struct kith *k, struct bytes id)
 
     gethostname(host, sizeof(host) - 1);
     buf_printf(&value, BYTES_FMT " %s (on %s)", BYTES_ARG(id),
-               realpath(kith_word(k, 0), folder) ? folder : kith_word(k, 0), host);
-    const struct keys_changed *says = change(
-        k,
-        (struct key_op){.kind = args_has(&k->args, FLAG_FORCE) ? KEY_OP_KIND_SET : KEY_OP_KIND_CAS,
-                        .value = buf_bytes(&value)},
-        &status);
+               realpath(g->directory, folder) ? folder : g->directory, host);
+    const struct keys_changed *says =
+        change(g,
+               (struct key_op){.kind = g->force ? KEY_OP_KIND_SET : KEY_OP_KIND_CAS,
+                               .value = buf_bytes(&value)},
+               &status);
 
     buf_deinit(&value);
     if (!says || says->done)
         return says ? KITH_DONE : status;
-    struct bytes other = bus_growing_read(k);
+    struct bytes other = bus_growing_read(g->conn);
 
     if (bytes_equal(bus_growing_id(other), id))
         return KITH_DONE;
@@ -92,16 +92,16 @@ static int write_key(struct kith *k, struct bytes id)
                        BYTES_ARG(bus_growing_place(other)));
 }
 
-int grow_claim(struct kith *k)
+int grow_claim(struct grow *g)
 {
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
     struct buf id = {0};
-    int status = lock_folder(kith_word(k, 0));
+    int status = lock_folder(g->directory);
 
     if (status == KITH_DONE)
-        status = find_id(&id, k);
+        status = find_id(&id, g);
     if (status == KITH_DONE)
-        status = write_key(k, buf_bytes(&id));
+        status = write_key(g, buf_bytes(&id));
     for (size_t i = 0; status == KITH_DONE && i < sizeof(signals) / sizeof(*signals); i++) {
         struct sigaction tells = {.sa_handler = interrupted, .sa_flags = (int)SA_RESETHAND};
 
@@ -112,14 +112,14 @@ int grow_claim(struct kith *k)
     return status;
 }
 
-int grow_release(struct kith *k)
+int grow_release(struct grow *g)
 {
     struct buf path = {0};
     int status = KITH_DONE;
 
-    if (!change(k, (struct key_op){.kind = KEY_OP_KIND_DELETE}, &status))
+    if (!change(g, (struct key_op){.kind = KEY_OP_KIND_DELETE}, &status))
         return status;
-    unlink(grow_path(&path, k, ID_FILE));
+    unlink(grow_path(&path, g, ID_FILE));
     buf_deinit(&path);
     return KITH_DONE;
 }

@@ -1,6 +1,5 @@
 /* The last step of `kith messages grow`: saved streams come back on three servers. */
 #include "bus/server/bus_grow.h"
-#include "cmd/kith/kith.h"
 #include "os/file.h"
 
 #include <dirent.h>
@@ -17,13 +16,13 @@
 enum { IS_BACK = -1, IN_THE_WAY = -2 };
 
 /* What an interrupted try has left, or an empty stream that somebody has made, makes room. */
-static int make_room(struct bus_link *b, const char *name)
+static int make_room(struct grow *g, const char *name)
 {
     struct bus_refusal refusal;
     char what[160];
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-    json_t *info = bus_try(b, what, NULL, &refusal);
+    json_t *info = bus_try(&g->bus, what, NULL, &refusal);
     json_int_t messages =
         json_integer_value(json_object_get(json_object_get(info, "state"), "messages"));
     const char *text =
@@ -36,7 +35,7 @@ static int make_room(struct bus_link *b, const char *name)
                    ? KITH_DONE
                    : kith_failed("%s: the message bus does not report its contents", name);
     if (!messages)
-        return bus_do(b, "STREAM.DELETE", name, NULL);
+        return bus_do(&g->bus, "STREAM.DELETE", name, NULL);
     if (ours)
         return IS_BACK;
     kith_failed("%s was recreated meanwhile, and has messages. Restoring would replace them: save "
@@ -45,7 +44,7 @@ static int make_room(struct bus_link *b, const char *name)
     return IN_THE_WAY;
 }
 
-static int send_chunks(struct bus_link *b, const char *to, FILE *file)
+static int send_chunks(struct grow *g, const char *to, FILE *file)
 {
     struct bytes subject = bytes_str(to);
     static uint8_t chunk[GROW_CHUNK];
@@ -55,21 +54,21 @@ static int send_chunks(struct bus_link *b, const char *to, FILE *file)
     do {
         len = fread(chunk, 1, sizeof(chunk), file);
         int r = nats_request(
-            b->nats, (struct nats_message){.subject = subject, .payload = bytes_of(chunk, len)}, &f,
-            clock_now_us() + GROW_WAIT_US);
+            g->bus.nats, (struct nats_message){.subject = subject, .payload = bytes_of(chunk, len)},
+            &f, clock_now_us() + GROW_WAIT_US);
 
         if (r)
-            return bus_failed(b, r);
+            return bus_failed(&g->bus, r);
         if (f.payload.len && memmem(f.payload.data, f.payload.len, "\"error\"", 7))
             return kith_failed("it is refused: " BYTES_FMT, BYTES_ARG(f.payload));
     } while (len);
     return KITH_DONE;
 }
 
-static json_t *read_config(const struct kith *k, const char *name)
+static json_t *read_config(const struct grow *g, const char *name)
 {
     struct buf path = {0};
-    json_t *ret = json_load_file(grow_path(&path, k, name, "json"), 0, NULL);
+    json_t *ret = json_load_file(grow_path(&path, g, name, "json"), 0, NULL);
 
     if (ret)
         json_object_set_new(ret, "num_replicas", json_integer(BUS_SERVERS));
@@ -80,7 +79,7 @@ static json_t *read_config(const struct kith *k, const char *name)
 }
 
 /* Servers keep the name for a try that was interrupted, although they know no such stream: that is removed. */
-static json_t *begin_restore(struct bus_link *b, const char *name, json_t *config)
+static json_t *begin_restore(struct grow *g, const char *name, json_t *config)
 {
     struct bus_refusal refusal;
     char what[160], removal[160];
@@ -89,31 +88,31 @@ static json_t *begin_restore(struct bus_link *b, const char *name, json_t *confi
     snprintf(removal, sizeof(removal), "STREAM.DELETE.%s", name);
     for (;;) {
         json_t *begun =
-            bus_try(b, what, json_pack("{s:O, s:{}}", "config", config, "state"), &refusal);
+            bus_try(&g->bus, what, json_pack("{s:O, s:{}}", "config", config, "state"), &refusal);
 
         if (begun || !refusal.code)
             return begun;
-        if (!strstr(refusal.text, "already in use") || clock_now_us() >= b->until_us) {
+        if (!strstr(refusal.text, "already in use") || clock_now_us() >= g->bus.until_us) {
             kith_failed("%s cannot be restored: %s", name, refusal.text);
             return NULL;
         }
-        bus_pause();
-        if (make_room(b, name))
+        ask_pause();
+        if (make_room(g, name))
             return NULL;
-        json_decref(bus_try(b, removal, NULL, &refusal));
+        json_decref(bus_try(&g->bus, removal, NULL, &refusal));
     }
 }
 
-static int restore(struct bus_link *b, const char *name, FILE *file)
+static int restore(struct grow *g, const char *name, FILE *file)
 {
-    json_t *config = read_config(b->k, name);
+    json_t *config = read_config(g, name);
 
     if (!config)
         return KITH_FAILED;
     json_object_set_new(config, "description", json_string(MARK));
-    json_t *begun = begin_restore(b, name, config);
+    json_t *begun = begin_restore(g, name, config);
     const char *to = json_string_value(json_object_get(begun, "deliver_subject"));
-    int status = to ? send_chunks(b, to, file) : KITH_FAILED;
+    int status = to ? send_chunks(g, to, file) : KITH_FAILED;
 
     json_decref(begun);
     json_decref(config);
@@ -134,13 +133,13 @@ static bool is_everywhere(const json_t *info)
 }
 
 /* Consumers come back with their stream, and the servers learn of them afterwards. */
-static bool has_consumers(struct bus_link *b, const char *name, const json_t *info)
+static bool has_consumers(struct grow *g, const char *name, const json_t *info)
 {
     struct bus_refusal refusal;
     char what[160];
 
     snprintf(what, sizeof(what), "CONSUMER.NAMES.%s", name);
-    json_t *known = bus_try(b, what, NULL, &refusal);
+    json_t *known = bus_try(&g->bus, what, NULL, &refusal);
     bool ret = known && json_integer_value(json_object_get(known, "total")) >=
                             json_integer_value(
                                 json_object_get(json_object_get(info, "state"), "consumer_count"));
@@ -150,40 +149,40 @@ static bool has_consumers(struct bus_link *b, const char *name, const json_t *in
 }
 
 /* Until the other two servers have all of it: then the loss of one costs nothing. */
-static int wait_for_copies(struct bus_link *b, const char *name)
+static int wait_for_copies(struct grow *g, const char *name)
 {
     struct bus_refusal refusal;
     char what[160];
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
     for (;;) {
-        json_t *info = bus_try(b, what, NULL, &refusal);
-        bool done = is_everywhere(info) && has_consumers(b, name, info);
+        json_t *info = bus_try(&g->bus, what, NULL, &refusal);
+        bool done = is_everywhere(info) && has_consumers(g, name, info);
 
         json_decref(info);
         if (done)
             return KITH_DONE;
         if (!info && refusal.code != 404) /* for a moment only the server that got it knows of it */
             return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
-        if (clock_now_us() >= b->until_us)
+        if (clock_now_us() >= g->bus.until_us)
             return kith_failed(
                 "%s is restored, but not on all three servers yet: its copy stays in %s", name,
-                kith_word(b->k, 0));
-        bus_pause();
+                g->directory);
+        ask_pause();
     }
 }
 
-static int bring_back(struct bus_link *b, const char *name)
+static int bring_back(struct grow *g, const char *name)
 {
     struct buf path = {0}, other = {0};
-    FILE *file = fopen(grow_path(&path, b->k, name, "snapshot"), "r");
-    int status = file ? make_room(b, name) : grow_cannot("read", buf_cstr(&path), errno);
+    FILE *file = fopen(grow_path(&path, g, name, "snapshot"), "r");
+    int status = file ? make_room(g, name) : grow_cannot("read", buf_cstr(&path), errno);
 
     if (status == KITH_DONE)
-        status = restore(b, name, file);
+        status = restore(g, name, file);
     else if (status == IS_BACK)
         status = KITH_DONE;
-    int r = status ? 0 : file_replace(buf_cstr(&path), grow_path(&other, b->k, name, "restored"));
+    int r = status ? 0 : file_replace(buf_cstr(&path), grow_path(&other, g, name, "restored"));
 
     if (r)
         status = grow_cannot("rename", buf_cstr(&path), -r);
@@ -194,48 +193,48 @@ static int bring_back(struct bus_link *b, const char *name)
     return status == IN_THE_WAY ? KITH_DONE : status; /* its files stay, and the others go on */
 }
 
-static int finish_one(struct bus_link *b, const char *name)
+static int finish_one(struct grow *g, const char *name)
 {
     struct buf path = {0};
 
-    if (access(grow_path(&path, b->k, name, "json"), F_OK) !=
-        0) { /* all but the last step is done */
-        unlink(grow_path(&path, b->k, name, "restored"));
+    if (access(grow_path(&path, g, name, "json"), F_OK) != 0) { /* all but the last step is done */
+        unlink(grow_path(&path, g, name, "restored"));
         buf_deinit(&path);
         return KITH_DONE;
     }
-    json_t *config = read_config(b->k, name);
-    int status = config ? wait_for_copies(b, name) : KITH_FAILED;
+    json_t *config = read_config(g, name);
+    int status = config ? wait_for_copies(g, name) : KITH_FAILED;
 
     if (status == KITH_DONE) /* without the mark */
-        status = bus_do(b, "STREAM.UPDATE", name, json_incref(config));
+        status = bus_do(&g->bus, "STREAM.UPDATE", name, json_incref(config));
     json_decref(config);
-    if (status == KITH_DONE && (unlink(grow_path(&path, b->k, name, "json")) ||
-                                unlink(grow_path(&path, b->k, name, "restored"))))
+    if (status == KITH_DONE && (unlink(grow_path(&path, g, name, "json")) ||
+                                unlink(grow_path(&path, g, name, "restored"))))
         status = grow_cannot("remove", buf_cstr(&path), errno);
     buf_deinit(&path);
     return status;
 }
 
 /* Calls `act` for each stream that has a file with this ending in the folder, and counts them. */
-static int for_saved(struct bus_link *b, const char *ending,
-                     int (*act)(struct bus_link *b, const char *name), unsigned *ret_n)
+static int for_saved(struct grow *g, const char *ending,
+                     int (*act)(struct grow *g, const char *name), unsigned *ret_n)
 {
-    DIR *folder = opendir(kith_word(b->k, 0));
+    DIR *folder = opendir(g->directory);
     struct dirent *e;
     int status = KITH_DONE;
 
     if (!folder)
-        return grow_cannot("read", kith_word(b->k, 0), errno);
+        return grow_cannot("read", g->directory, errno);
     for (*ret_n = 0; status == KITH_DONE && (e = readdir(folder));) {
         char *end = strchr(e->d_name, '.');
 
         if (!end || strcmp(end, ending) != 0)
             continue;
         *end = 0;
-        b->until_us = clock_now_us() +
-                      GROW_START_MS * KITH_MS; /* new servers elect one leader after the other */
-        status = act(b, e->d_name);
+        g->bus.until_us =
+            clock_now_us() +
+            GROW_START_MS * KITH_MS; /* new servers elect one leader after the other */
+        status = act(g, e->d_name);
         ++*ret_n;
     }
     closedir(folder);
@@ -243,11 +242,11 @@ static int for_saved(struct bus_link *b, const char *ending,
 }
 
 /* Not any other file of JSON that lies in the folder. */
-static bool is_config(const struct kith *k, const char *file, const char *end)
+static bool is_config(const struct grow *g, const char *file, const char *end)
 {
     struct buf path = {0};
 
-    buf_printf(&path, "%s/%s", kith_word(k, 0), file);
+    buf_printf(&path, "%s/%s", g->directory, file);
     json_t *config = json_load_file(buf_cstr(&path), 0, NULL);
     const char *name = json_string_value(json_object_get(config, "name"));
     bool ret = name && bytes_equal_str(bytes_of(file, (size_t)(end - file)), name) &&
@@ -258,9 +257,9 @@ static bool is_config(const struct kith *k, const char *file, const char *end)
     return ret;
 }
 
-bool grow_has_streams(const struct kith *k)
+bool grow_has_streams(const struct grow *g)
 {
-    DIR *folder = opendir(kith_word(k, 0));
+    DIR *folder = opendir(g->directory);
     const struct dirent *e;
     bool ret = false;
 
@@ -268,7 +267,7 @@ bool grow_has_streams(const struct kith *k)
         const char *end = strchr(e->d_name, '.');
 
         ret = end && (strcmp(end, ".snapshot") == 0 || strcmp(end, ".restored") == 0 ||
-                      (strcmp(end, ".json") == 0 && is_config(k, e->d_name, end)));
+                      (strcmp(end, ".json") == 0 && is_config(g, e->d_name, end)));
     }
     if (folder)
         closedir(folder);
@@ -276,26 +275,26 @@ bool grow_has_streams(const struct kith *k)
 }
 
 /* Before all others: who sends with a delay makes their stream anew, once the queue that it sends to is there. */
-static int bring_back_delays(struct bus_link *b)
+static int bring_back_delays(struct grow *g)
 {
     struct buf path = {0};
-    bool saved = access(grow_path(&path, b->k, BUS_LATER, "snapshot"), F_OK) == 0;
+    bool saved = access(grow_path(&path, g, BUS_LATER, "snapshot"), F_OK) == 0;
 
     buf_deinit(&path);
-    b->until_us = clock_now_us() + GROW_START_MS * KITH_MS;
-    return saved ? bring_back(b, BUS_LATER) : KITH_DONE;
+    g->bus.until_us = clock_now_us() + GROW_START_MS * KITH_MS;
+    return saved ? bring_back(g, BUS_LATER) : KITH_DONE;
 }
 
 /* All take messages again before anybody waits for copies. */
-int grow_restore(struct bus_link *b)
+int grow_restore(struct grow *g)
 {
     unsigned n = 0;
-    int status = bring_back_delays(b);
+    int status = bring_back_delays(g);
 
     if (status == KITH_DONE)
-        status = for_saved(b, ".snapshot", bring_back, &n);
+        status = for_saved(g, ".snapshot", bring_back, &n);
     if (status == KITH_DONE)
-        status = for_saved(b, ".restored", finish_one, &n);
+        status = for_saved(g, ".restored", finish_one, &n);
     if (status == KITH_DONE)
         kith_tell("the message bus has three servers; %u streams were restored", n);
     return status;

@@ -1,6 +1,6 @@
 #include "bus/server/bus_growing.h"
 
-#include "cmd/kith/ask.h"
+#include "connection/connection.h"
 #include "wire/gen/key.h"
 
 #include <stdlib.h>
@@ -8,14 +8,14 @@
 
 #define ANSWER_MS 2000
 
-struct bytes bus_growing_read(struct kith *k)
+struct bytes bus_growing_read(struct connection *conn)
 {
     struct key_op op = {.kind = KEY_OP_KIND_GET_OR_EMPTY, .key = bytes_str(BUS_GROWING_KEY)};
 
     if (getenv("KITH_MESSAGES")) /* it has no peer to ask */
         return (struct bytes){0};
-    struct ask a =
-        ask_once(k, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1}, ANSWER_MS);
+    struct ask a = connection_try(conn, WIRE_CHANGE_KEYS,
+                                  &(struct change_keys){.ops = &op, .ops_n = 1}, ANSWER_MS);
     const struct keys_changed *says = a.answer;
 
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_KEYS_CHANGED && says->results_n

@@ -9,10 +9,10 @@
  */
 #include "control/catalog/bus.h" /* BUS_GROWING_KEY */
 
-struct kith;
+struct connection;
 
-/* The value, in k->mem. Empty: the bus does not grow, or that cannot be found out. It says nothing. */
-struct bytes bus_growing_read(struct kith *k);
+/* The value, in conn->mem. Empty: the bus does not grow, or that cannot be found out. It says nothing. */
+struct bytes bus_growing_read(struct connection *conn);
 struct bytes bus_growing_id(struct bytes value);
 struct bytes bus_growing_place(struct bytes value);
 void bus_growing_warn(struct bytes value); /* that streams are missing, unless it is empty */

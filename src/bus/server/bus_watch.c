@@ -17,7 +17,6 @@
 #include "bus/nats/bus_link.h"
 #include "bus/nats/nats_socket.h"
 #include "bus/server/bus_meter.h"
-#include "cmd/kith/kith.h"
 #include "control/bus/bus_service.h"
 #include "os/spawn.h"
 
@@ -189,15 +188,12 @@ static void leave_watcher(struct server *s)
         prctl(PR_SET_PTRACER, watcher); /* where Yama lets only ancestors do it */
 }
 
-int bus_watch(struct kith *k)
+int bus_watch(const char *address, char *const *argv)
 {
     struct server s;
 
-    if (!nats_socket_address(bytes_str(kith_word(k, 0)), s.host, sizeof(s.host), &s.port))
-        return kith_usage(k, "%s is not ADDR:PORT", kith_word(k, 0));
-    k->args.words[k->args.words_n] = NULL; /* the verb's own two words have made room */
-    char *const *argv = (char *const *)(uintptr_t)(k->args.words + 1);
-
+    if (!nats_socket_address(bytes_str(address), s.host, sizeof(s.host), &s.port))
+        return kith_misused("%s is not ADDR:PORT", address);
     leave_watcher(&s);
     if (leave(&s, meter) < 0)
         kith_tell(

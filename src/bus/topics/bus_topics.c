@@ -8,11 +8,9 @@
  *
  * The daemon's socket is root's: both open it, then are nobody. Whoever loses a connection ends, and is started again.
  */
-#include "base/mem.h"
 #include "base/own_user.h"
 #include "base/subject.h"
 #include "bus/nats/bus_link.h"
-#include "cmd/kith/ask.h"
 #include "os/spawn.h"
 
 #include <grp.h>
@@ -41,24 +39,23 @@
 /* ---- joining ---- */
 
 /* The subjects of all patterns: deploy.# is deploy.> and deploy. */
-static int read_patterns(struct kith *k, struct bytes ret[BUS_SPEC_SUBSCRIBE_MAX_ITEMS],
-                         uint32_t *ret_n)
+static int read_patterns(struct connection *conn, struct bus_topics topics,
+                         struct bytes ret[BUS_SPEC_SUBSCRIBE_MAX_ITEMS], uint32_t *ret_n)
 {
     struct buf subject = {0};
     int status = KITH_DONE;
 
     *ret_n = 0;
-    for (int i = 0; status == KITH_DONE && i < k->args.words_n; i++) {
-        const char *word = kith_word(k, i);
+    for (uint32_t i = 0; status == KITH_DONE && i < topics.count; i++) {
+        const char *word = topics.patterns[i];
 
         if (!subject_of_pattern(&subject, bytes_str(word))) {
-            status = kith_usage(k,
-                                "%s does not map to subjects of the message bus; start with a "
-                                "word, and use # only at the end: deploy.#",
-                                word);
+            status = kith_misused("%s does not map to subjects of the message bus; start with a "
+                                  "word, and use # only at the end: deploy.#",
+                                  word);
             break;
         }
-        struct bytes all = arena_bytes(&k->mem, buf_bytes(&subject));
+        struct bytes all = arena_bytes(conn->mem, buf_bytes(&subject));
 
         ret[(*ret_n)++] = all;
         if (all.data[all.len - 1] == '>')
@@ -68,21 +65,21 @@ static int read_patterns(struct kith *k, struct bytes ret[BUS_SPEC_SUBSCRIBE_MAX
     return status;
 }
 
-int bus_topics_join(struct kith *k)
+int bus_topics_join(struct connection *conn, struct bus_topics topics)
 {
     static const struct pair env[] = {{TEXT("KITH_MESSAGES"), TEXT(".")},
                                       {TEXT("KITH_MESSAGES_NAME"), TEXT(BUS_TOPICS)}};
     struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS], argv[3 + PATTERNS];
     uint32_t n, argv_n = 1; /* the program itself is filled in */
-    int status = read_patterns(k, subjects, &n);
+    int status = read_patterns(conn, topics, subjects, &n);
 
     if (status)
         return status;
     argv[argv_n++] = bytes_str("messages");
     argv[argv_n++] = bytes_str("pass");
-    for (int i = 0; i < k->args.words_n; i++)
-        argv[argv_n++] = bytes_str(kith_word(k, i));
-    return bus_run_own(k,
+    for (uint32_t i = 0; i < topics.count; i++)
+        argv[argv_n++] = bytes_str(topics.patterns[i]);
+    return bus_run_own(conn,
                        &(struct service_spec){
                            .name = bytes_str(BUS_TOPICS),
                            .user = bytes_str("root"), /* of whom it is rid soon */
@@ -100,18 +97,12 @@ int bus_topics_join(struct kith *k)
 
 /* ---- passing on ---- */
 
-/* The socket lies in the data folder, where one is named, and this process's own is below. */
-int bus_own_peer(struct kith *k)
+int bus_own_peer(struct connection *conn)
 {
-    const char *home = getenv("HOME");
-    char *path = arena_printf(&k->mem, "%s/../../../kithd.sock", home ? home : "");
-
-    if (!k->args.text[FLAG_ADDR] && access(path, F_OK) == 0)
-        k->conn.options.address = mem_copy(path, strlen(path) + 1);
-    struct ask a = ask_once(k, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS);
 
     return a.result == KITH_CLIENT_OK ? KITH_DONE
-                                      : kith_failed("%s", kith_client_why(k->conn.client));
+                                      : kith_failed("%s", kith_client_why(conn->client));
 }
 
 int bus_drop_root(const char *service)
@@ -158,7 +149,8 @@ static void post(struct bus_link *b, const struct topic_delivery *d)
 }
 
 /* False: a connection is lost. */
-static bool take_from_kith(struct kith *k, struct bus_link *b, const struct ask *a, uint64_t *taken)
+static bool take_from_kith(struct connection *conn, struct bus_link *b, const struct ask *a,
+                           uint64_t *taken)
 {
     struct nats_frame f;
 
@@ -172,40 +164,41 @@ static bool take_from_kith(struct kith *k, struct bus_link *b, const struct ask 
         *taken += d->messages_n;
         if (nats_flush(b->nats, clock_now_us() + FLUSH_US))
             return false;
-        connection_send(&k->conn, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
+        connection_send(conn, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
     }
     return nats_next(b->nats, &f, /* until_us= */ 0) != NATS_LOST; /* which answers its server */
 }
 
-static int pass_to_bus(struct kith *k, struct bus_link *b)
+static int pass_to_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
 {
     struct bytes patterns[SUBSCRIBE_PATTERNS_MAX_ITEMS];
     struct subscribe request = {.subscription = 1,
                                 .patterns = patterns,
-                                .patterns_n = (uint32_t)k->args.words_n,
+                                .patterns_n = topics.count,
                                 .lease_ms = LEASE_MS,
                                 .for_bus = true};
     kith_time renew_us = clock_now_us() + RENEW_US;
     uint64_t taken = 0;
     int status;
 
-    for (int i = 0; i < k->args.words_n; i++)
-        patterns[i] = bytes_str(kith_word(k, i));
-    const struct subscribed *is = ask(k, WIRE_SUBSCRIBE, &request, WIRE_SUBSCRIBED, &status);
+    for (uint32_t i = 0; i < topics.count; i++)
+        patterns[i] = bytes_str(topics.patterns[i]);
+    const struct subscribed *is =
+        connection_request(conn, WIRE_SUBSCRIBE, &request, WIRE_SUBSCRIBED, &status);
 
     if (!is)
         return status;
     if (!is->for_bus)
         return kith_failed("the daemon of this host is too old: messages would loop");
     for (;;) {
-        struct ask a = connection_receive(&k->conn, renew_us);
+        struct ask a = connection_receive(conn, renew_us);
 
-        if (!take_from_kith(k, b, &a, &taken))
+        if (!take_from_kith(conn, b, &a, &taken))
             return kith_failed("a connection was lost");
-        arena_reset(&k->mem);
+        arena_reset(conn->mem);
         if (clock_now_us() < renew_us)
             continue;
-        connection_send(&k->conn, WIRE_SUBSCRIBE, &request);
+        connection_send(conn, WIRE_SUBSCRIBE, &request);
         renew_us = clock_now_us() + RENEW_US;
         if (waitpid(-1, NULL, WNOHANG) > 0)
             return kith_failed("the reverse forwarder has exited");
@@ -215,7 +208,7 @@ static int pass_to_bus(struct kith *k, struct bus_link *b)
 /* ---- from the bus ---- */
 
 struct inward { /* messages of one topic and trace that go to the peer at once */
-    struct kith *k;
+    struct connection *conn;
     struct arena mem;
     struct bytes topic, payloads[TOGETHER];
     struct ulid trace;
@@ -232,14 +225,14 @@ static int publish(struct inward *w)
                               .trace = w->trace};
     int status = KITH_DONE;
     const struct published *says =
-        w->n ? ask(w->k, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status) : NULL;
+        w->n ? connection_request(w->conn, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status) : NULL;
 
     if (says && says->dropped)
         tell_lost(&w->topic, "this host exceeded its publish rate limit");
     w->n = 0;
     w->bytes = 0;
     arena_reset(&w->mem);
-    arena_reset(&w->k->mem);
+    arena_reset(w->conn->mem);
     return status;
 }
 
@@ -269,16 +262,16 @@ static int take_from_bus(struct inward *w, const struct nats_frame *f)
     return status;
 }
 
-static int pass_from_bus(struct kith *k, struct bus_link *b)
+static int pass_from_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
 {
     static struct inward w; /* too large for the stack */
     struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS];
     uint32_t n;
-    int status = read_patterns(k, subjects, &n);
+    int status = read_patterns(conn, topics, subjects, &n);
 
-    w.k = k;
+    w.conn = conn;
     for (uint32_t i = 0; status == KITH_DONE && i < n; i++)
-        nats_subscribe(b->nats, arena_str(&k->mem, subjects[i]), BUS_TOPICS);
+        nats_subscribe(b->nats, arena_str(conn->mem, subjects[i]), BUS_TOPICS);
     while (status == KITH_DONE) {
         struct nats_frame f;
         int r = nats_next(b->nats, &f, w.n ? 0 : clock_now_us() + KITH_MIN);
@@ -293,20 +286,20 @@ static int pass_from_bus(struct kith *k, struct bus_link *b)
     return status;
 }
 
-int bus_topics_pass(struct kith *k)
+int bus_topics_pass(struct connection *conn, struct bus_topics topics)
 {
     pid_t parent = getpid(), back = spawn_fork(/* death_signal= */ 0);
     struct bus_link b = {0};
-    int status = back < 0 ? kith_failed("cannot start the reverse forwarder") : bus_own_peer(k);
+    int status = back < 0 ? kith_failed("cannot start the reverse forwarder") : bus_own_peer(conn);
 
     if (status == KITH_DONE)
-        status = bus_open(&b, k);
+        status = bus_open(&b, conn);
     if (status == KITH_DONE)
         status = bus_drop_root(BUS_TOPICS);
     if (status == KITH_DONE && !back) { /* only now: who becomes another loses this */
-        status = spawn_die_with(parent, SIGKILL) ? pass_from_bus(k, &b) : KITH_FAILED;
+        status = spawn_die_with(parent, SIGKILL) ? pass_from_bus(conn, topics, &b) : KITH_FAILED;
     } else if (status == KITH_DONE) {
-        status = pass_to_bus(k, &b);
+        status = pass_to_bus(conn, topics, &b);
     }
     bus_close(&b);
     return status;

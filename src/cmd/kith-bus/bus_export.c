@@ -42,14 +42,14 @@ static void warn_of(struct kith *k, const json_t *streams, bool queue)
     }
 }
 
-int bus_export(struct kith *k)
+int bus_cmd_export(struct kith *k)
 {
     struct bus_link b = {0};
     int status = kith_bridge_export_here(k);
 
     if (status)
         return status;
-    json_t *streams = bus_open_quietly(&b, k) ? bus_list_streams(&b) : NULL;
+    json_t *streams = bus_open_quietly(&b, &k->conn) ? bus_list_streams(&b) : NULL;
 
     if (streams) {
         warn_of(k, streams, /* queue= */ false);

@@ -3,8 +3,10 @@
 #include "bus/rules/daemon/bus_rule.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
+#include "deploy/service_files.h"
+#include "view/safe.h"
+#include "view/view_yaml.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -44,15 +46,15 @@ static json_t *row(const struct rule_spec *spec, const char *change)
                      object_text(spec->from[0]), "to", target(&spec->text), "change", change);
 }
 
-static int put(struct bus_link *b, const struct rule_spec *spec, struct arena *mem,
-               const char **change)
+static int put(const struct kith *k, struct bus_link *b, const struct rule_spec *spec,
+               struct arena *mem, const char **change)
 {
     const char *name = arena_str(mem, spec->name);
     struct ulid drawn = ask_fresh_id();
     struct ulid_text id = ulid_text(&drawn);
     struct bus_stored old = {0};
     int r = bus_bucket_get(b, &old, BUS_RULES, name, mem);
-    bool since = args_has(&b->k->args, FLAG_SINCE);
+    bool since = args_has(&k->args, FLAG_SINCE);
 
     if (spec->text.words_n && bus_rule_do_prepare(b))
         return KITH_FAILED;
@@ -68,16 +70,17 @@ static int put(struct bus_link *b, const struct rule_spec *spec, struct arena *m
         return KITH_DONE;
     struct bus_letter letter = {
         .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULES ".%s", name)),
-        .headers = bytes_str(since ? arena_printf(mem, BUS_RULE_SINCE ": %" PRId64 "\r\n",
-                                                  ask_wall_ms() - b->k->args.number[FLAG_SINCE])
-                                   : ""),
+        .headers =
+            bytes_str(since ? arena_printf(mem, BUS_RULE_SINCE ": %" PRId64 "\r\n",
+                                           clock_wall_us() / KITH_MS - k->args.number[FLAG_SINCE])
+                            : ""),
         .payload = spec->source,
         .id = id.s};
 
     return bus_store(b, &letter, 1);
 }
 
-int bus_rule_apply(struct kith *k)
+int bus_cmd_rule_apply(struct kith *k)
 {
     static const char *const columns[] = {"rule", "from", "to", "change", NULL};
     struct bus_rules_read read = {0};
@@ -89,7 +92,7 @@ int bus_rule_apply(struct kith *k)
                                   "the rules were not changed");
 
     if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
+        status = bus_open_roaming(&b, &k->conn, /* turn= */ 0);
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++)
         status = check_sources(&b, &read.specs[i]);
     if (status == KITH_DONE)
@@ -98,16 +101,16 @@ int bus_rule_apply(struct kith *k)
         status = bus_dead_stream(&b); /* for what cannot be delivered */
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++) {
         bus_renew(&b);
-        status = put(&b, &read.specs[i], &mem, &change);
+        status = put(k, &b, &read.specs[i], &mem, &change);
         if (status == KITH_DONE)
             json_array_append_new(rows, row(&read.specs[i], change));
     }
     if (status == KITH_DONE)
-        status = bus_helper_apply(k, BUS_RULE_HELPER, "rule");
+        status = bus_helper_apply(&k->conn, BUS_RULE_HELPER, "rule");
     bus_close(&b);
     arena_deinit(&mem);
     if (status == KITH_DONE)
-        return bus_show_list(k, rows, columns);
+        return object_show_rows(k, rows, columns);
     json_decref(rows);
     return status;
 }
@@ -173,7 +176,7 @@ static json_t *describe(struct bus_link *b, const struct bus_stored *m, struct a
     return ret;
 }
 
-int bus_rule_list(struct kith *k)
+int bus_cmd_rule_list(struct kith *k)
 {
     static const char *const columns[] = {"rule",    "from", "to",   "taken", "results",
                                           "waiting", "dead", "late", "keeps", NULL};
@@ -181,7 +184,7 @@ int bus_rule_list(struct kith *k)
     struct bus_link b = {0};
     struct bus_stored m = {0};
     json_t *rows = json_array();
-    int status = bus_open_roaming(&b, k, /* turn= */ 0), r = 0;
+    int status = bus_open_roaming(&b, &k->conn, /* turn= */ 0), r = 0;
 
     while (status == KITH_DONE && r == 0) {
         struct bus_refusal refusal = {0};
@@ -202,7 +205,7 @@ int bus_rule_list(struct kith *k)
     bus_close(&b);
     arena_deinit(&mem);
     if (status == KITH_DONE)
-        return bus_show_list(k, rows, columns);
+        return object_show_rows(k, rows, columns);
     json_decref(rows);
     return status;
 }
@@ -219,12 +222,12 @@ static int find(struct bus_link *b, struct bus_stored *ret, const char *name, st
                          : 0;
 }
 
-int bus_rule_show(struct kith *k)
+int bus_cmd_rule_show(struct kith *k)
 {
     struct arena mem = {0};
     struct bus_link b = {0};
     struct bus_stored m = {0};
-    int status = bus_open_roaming(&b, k, /* turn= */ 0);
+    int status = bus_open_roaming(&b, &k->conn, /* turn= */ 0);
 
     if (status == KITH_DONE)
         status = find(&b, &m, kith_word(k, 0), &mem);
@@ -232,7 +235,7 @@ int bus_rule_show(struct kith *k)
         json_t *o = describe(&b, &m, &mem);
 
         json_object_set_new(o, "file", object_text(m.payload));
-        status = bus_show_one(k, o);
+        status = object_show_fields(k, o);
     } else if (status == KITH_DONE) {
         buf_append(&k->out, m.payload.data, m.payload.len);
         status = kith_print(k);
@@ -263,7 +266,7 @@ static int remove_services(struct kith *k)
         struct change request = {
             .id = ask_fresh_id(), .kind = COMMAND_KIND_RM, .service = bytes_str(names[i])};
 
-        if (bus_has_service(k, names[i]))
+        if (bus_has_service(&k->conn, names[i]))
             ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
     }
     return status;
@@ -282,7 +285,7 @@ static int forget(struct bus_link *b, const char *name, struct arena *mem)
     return status ? status : bus_bucket_erase(b, BUS_RULE_MARKS, name, mem);
 }
 
-int bus_rule_remove(struct kith *k)
+int bus_cmd_rule_remove(struct kith *k)
 {
     const char *name = kith_word(k, 0);
     struct arena mem = {0};
@@ -290,7 +293,7 @@ int bus_rule_remove(struct kith *k)
     struct bus_stored m = {0};
     struct ulid drawn = ask_fresh_id();
     struct ulid_text id = ulid_text(&drawn);
-    int status = bus_open_roaming(&b, k, /* turn= */ 0);
+    int status = bus_open_roaming(&b, &k->conn, /* turn= */ 0);
 
     if (status == KITH_DONE)
         status = find(&b, &m, name, &mem);
@@ -305,6 +308,77 @@ int bus_rule_remove(struct kith *k)
         status = forget(&b, name, &mem);
     if (status == KITH_DONE && !is_any_left(&b, &mem))
         status = remove_services(k);
+    bus_close(&b);
+    arena_deinit(&mem);
+    return status;
+}
+
+/* ---- testing them ---- */
+
+struct trial {
+    struct kith *k;
+    const char *name; /* of the rule */
+};
+
+static int print_result(void *arg, const struct rule_result *r)
+{
+    const struct trial *t = arg;
+    struct kith *k = t->k;
+
+    if (object_wanted(k)) {
+        json_t *o =
+            json_pack("{s:s, s:o, s:o, s:b}", "rule", t->name, "to", object_text(r->subject),
+                      "payload", object_text(r->payload), "late", r->late);
+        json_t *words = json_array();
+
+        for (uint32_t i = 0; i < r->words_n; i++)
+            json_array_append_new(words, object_text(r->words[i]));
+        if (r->words_n)
+            json_object_set(o, "do", words);
+        json_decref(words);
+        view_json_write(&k->out, o, JSON_COMPACT);
+        json_decref(o);
+    } else {
+        buf_printf(&k->out, BYTES_FMT " ", BYTES_ARG(r->subject.len ? r->subject : r->call));
+        for (uint32_t i = 0; i < r->words_n; i++)
+            buf_printf(&k->out, BYTES_FMT " ", BYTES_ARG(r->words[i]));
+        safe_line(&k->out, r->payload);
+    }
+    buf_byte(&k->out, '\n');
+    return kith_print(k);
+}
+
+static void report(const struct trial *t, struct rule_counts c)
+{
+    kith_tell("%s: %llu messages, %llu matched, %llu results; %llu late, %llu from the future, "
+              "%llu not JSON, %llu without its key; %zu windows or patterns are still open",
+              t->name, (unsigned long long)c.taken, (unsigned long long)c.matched,
+              (unsigned long long)c.results, (unsigned long long)c.late,
+              (unsigned long long)c.wrong_time, (unsigned long long)c.no_json,
+              (unsigned long long)c.no_key, c.panes);
+}
+
+int bus_cmd_rule_test(struct kith *k)
+{
+    struct bus_rules_read read = {0};
+    struct arena mem = {0};
+    struct bus_link b = {0};
+    int64_t from_ms =
+        args_has(&k->args, FLAG_SINCE) ? clock_wall_us() / KITH_MS - k->args.number[FLAG_SINCE] : 0;
+    int status =
+        files_read_other(kith_word(k, 0), bus_rules_reader, &read, &mem, "nothing was tested");
+
+    if (status == KITH_DONE)
+        status = bus_open_roaming(&b, &k->conn, /* turn= */ 0);
+    for (size_t i = 0; status == KITH_DONE && i < read.n; i++) {
+        struct trial t = {k, arena_str(&mem, read.specs[i].name)};
+        struct bus_rule_replay replay = {&read.specs[i], from_ms, print_result, &t};
+        struct rule_counts counts;
+
+        status = bus_rule_replay(&b, &replay, &counts, &mem);
+        if (status == KITH_DONE)
+            report(&t, counts);
+    }
     bus_close(&b);
     arena_deinit(&mem);
     return status;

@@ -2,7 +2,6 @@
 #include "cmd/kith-earn/earn_verbs.h"
 
 #include "base/mem.h"
-#include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "earn/daemon/earn_settings.h"
@@ -99,7 +98,7 @@ int earn_show_rows(struct kith *k, json_t *rows, const char *const *columns)
         if (k->args.format == VIEW_TABLE)
             round_amounts(row);
     }
-    return bus_show_list(k, rows, columns);
+    return object_show_rows(k, rows, columns);
 }
 
 /* A further table, if it has rows. */

@@ -379,17 +379,7 @@ static int serve(struct kith *k, struct api *a)
     return earn_serve(a->place);
 }
 
-/* An instance's folder lies in the data folder of its daemon, as the socket does unless it is the usual one. */
-static void find_own_peer(struct kith *k)
-{
-    const char *home = getenv("HOME");
-    char *path = arena_printf(&k->mem, "%s/../../../kithd.sock", home ? home : "");
-
-    if (getenv("KITH_INSTANCE") && !k->args.text[FLAG_ADDR] && access(path, F_OK) == 0)
-        k->conn.options.address = k->args.text[FLAG_ADDR] = path;
-}
-
-int kith_earn(struct kith *k)
+static int run_command(struct kith *k)
 {
     static const struct {
         const char *name;
@@ -416,11 +406,17 @@ int kith_earn(struct kith *k)
     if (!curl_calls_load())
         return kith_failed(CURL_CALLS_MISSING);
     json_object_seed(0); /* before there are threads */
-    find_own_peer(k);
+    if (getenv("KITH_INSTANCE"))
+        ask_own_daemon(k);
     int status = api_find(&place, k);
 
     if (status == KITH_DONE)
         status = verbs[i].run(k, &a);
     fetch_deinit(&a.fetch);
     return status;
+}
+
+int main(int argc, char **argv)
+{
+    return kith_main(argc, argv, (struct add_ons){.earn = run_command});
 }

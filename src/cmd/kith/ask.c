@@ -5,8 +5,11 @@
 #include "connection/operator_dir.h"
 #include "spec/units.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static const char *variable(const char *name)
 {
@@ -89,6 +92,18 @@ int ask_configure(struct kith *k)
         .user = k,
     };
     return load_context(k);
+}
+
+struct connection *ask_own_daemon(struct kith *k)
+{
+    static char path[PATH_MAX];
+    const char *home =
+        getenv("HOME"); /* the instance's directory, three levels below the data directory */
+    int len = snprintf(path, sizeof(path), "%s/../../../kithd.sock", home ? home : "");
+
+    if (!k->args.text[FLAG_ADDR] && (size_t)len < sizeof(path) && access(path, F_OK) == 0)
+        k->conn.options.address = k->args.text[FLAG_ADDR] = path;
+    return &k->conn;
 }
 
 int ask_ack(const struct kith *k, struct ack *ret)

@@ -14,6 +14,9 @@ int ask_configure(struct kith *k);
 /* --context, else $KITH_CONTEXT, else NULL. */
 const char *ask_named_context(const struct kith *k);
 
+/* For a service of an add-on: selects the daemon that started it, unless -a is given. Returns &k->conn. */
+struct connection *ask_own_daemon(struct kith *k);
+
 /* Parses --ack and --wait converged. Returns an exit status. */
 int ask_ack(const struct kith *k, struct ack *ret);
 

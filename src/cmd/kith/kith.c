@@ -1,6 +1,4 @@
-/*
- * kith: the operator's command line. cmd/kith/verbs.c lists its commands.
- */
+/* Finds a command in the table of cmd/kith/verbs.c, and runs it. */
 #include "cmd/kith/kith.h"
 
 #include "cmd/kith/aliases.h"
@@ -11,9 +9,11 @@
 #include "pki/keys.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 struct view_style kith_style(const struct kith *k, enum view_shape shape)
 {
@@ -36,6 +36,36 @@ int kith_print(struct kith *k)
 const char *kith_word(const struct kith *k, int i)
 {
     return i < k->args.words_n ? k->args.words[i] : NULL;
+}
+
+/* Runs the command in another program, which is next to this one or in libexec. Returns only after a failure. */
+static int hand_over(struct kith *k, const char *program, const char *package)
+{
+    char self[PATH_MAX], path[PATH_MAX + 32];
+    ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
+
+    self[len > 0 ? len : 0] = 0;
+    char *slash = strrchr(self, '/');
+
+    if (slash)
+        *slash = 0;
+    snprintf(path, sizeof(path), "%s/%s", self, program);
+    if (access(path, X_OK) != 0)
+        snprintf(path, sizeof(path), "%s/../libexec/kith/%s", self, program);
+    execv(path, k->argv);
+    if (errno == ENOENT)
+        return kith_failed("%s is not on this host: install the package %s", program, package);
+    return kith_failed("cannot start %s: %s", path, strerror(errno));
+}
+
+int kith_bus(struct kith *k)
+{
+    return k->add_ons.bus ? k->add_ons.bus(k) : hand_over(k, "kith-bus", "kith");
+}
+
+int kith_earn(struct kith *k)
+{
+    return k->add_ons.earn ? k->add_ons.earn(k) : hand_over(k, "kith-earn", "kith-earn");
 }
 
 /* From here on the words are only what follows the verb. */
@@ -102,9 +132,9 @@ static int run(struct kith *k, int argc, char **argv, struct buf *why)
     return status;
 }
 
-int main(int argc, char **argv)
+int kith_main(int argc, char **argv, struct add_ons add_ons)
 {
-    struct kith k = {.argv = argv};
+    struct kith k = {.argv = argv, .add_ons = add_ons};
     struct buf why = {0};
 
     signal(SIGPIPE, SIG_IGN); /* connections report it; kith_print() tells of a closed output */

@@ -14,7 +14,16 @@
 
 struct identity_told;
 
+struct kith;
+
+/* The commands of add-ons that this program has. For NULL it executes kith-bus or kith-earn with the same arguments. */
+struct add_ons {
+    int (*bus)(struct kith *k);
+    int (*earn)(struct kith *k);
+};
+
 struct kith {
+    struct add_ons add_ons;
     const struct verb *verb;
     struct args args;
     char **argv; /* as main() has it */
@@ -38,6 +47,9 @@ struct verb {
 
 #define CHANGE_NAMES_MAX 64 /* services that one verb changes */
 
+/* Runs the command line. Returns the exit status. */
+int kith_main(int argc, char **argv, struct add_ons add_ons);
+
 size_t kith_verb_count(void);
 const struct verb *kith_verb_at(size_t i);
 /* NULL: there is none. */
@@ -55,9 +67,6 @@ int kith_print(struct kith *k);
 
 /* The verb's word number i; NULL when there is none. */
 const char *kith_word(const struct kith *k, int i);
-
-/* Has another program of Kith do the verb, with the same command line. Returns only if that cannot be started. */
-int kith_hand_over(struct kith *k, const char *program, const char *package);
 
 /* The groups, in the order of cmd/kith/verbs.c. */
 int kith_status(struct kith *k);

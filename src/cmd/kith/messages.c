@@ -120,6 +120,6 @@ int kith_messages(struct kith *k)
         return write_key(k, folder, service, says);
     view_answer(&k->out, WIRE_BUS, says, kith_style(k, VIEW_LIST));
     if (!says->holder)
-        bus_growing_warn(bus_growing_read(k));
+        bus_growing_warn(bus_growing_read(&k->conn));
     return kith_print(k);
 }

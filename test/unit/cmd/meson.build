@@ -1,7 +1,11 @@
-unit_modules = ['bus_metrics', 'kith_args', 'kithd_flags', 'nats_inbox', 'nats_socket']
-unit_sources = files('../../../src/bus/server/bus_metrics.c', '../../../src/bus/nats/bus_kinds.c') + files('../../../src/cmd/kith/args.c', '../../../src/cmd/kithd/kithd_dns.c', '../../../src/cmd/kithd/kithd_flags.c', '../../../src/cmd/kithd/kithd_http.c',
-                     '../../../src/bus/nats/nats_inbox.c', '../../../src/bus/nats/nats_socket.c')
-unit_deps = [kith_bus_wire_dep, kith_spec_dep, kith_view_dep, kith_daemon_dep, kith_api_dns_dep, kith_http_dep]
+unit_modules = ['kith_args', 'kithd_flags']
+unit_sources = files(
+    '../../../src/cmd/kith/args.c',
+    '../../../src/cmd/kithd/kithd_dns.c',
+    '../../../src/cmd/kithd/kithd_flags.c',
+    '../../../src/cmd/kithd/kithd_http.c',
+)
+unit_deps = [kith_spec_dep, kith_view_dep, kith_daemon_dep, kith_api_dns_dep, kith_http_dep]
 
 # `kith` as a program: used wrongly, without a cluster, and against a peer that answers from a script.
 test(

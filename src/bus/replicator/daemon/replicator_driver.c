@@ -16,7 +16,8 @@
 
 static bool is_connected(struct replicator_driver *d)
 {
-    if (!d->link.nats && clock_now_us() >= d->open_us && bus_open_roaming(&d->link, d->k, d->turn))
+    if (!d->link.nats && clock_now_us() >= d->open_us &&
+        bus_open_roaming(&d->link, d->conn, d->turn))
         d->open_us = clock_now_us() + RECONNECT_US;
     bus_renew(&d->link);
     return d->link.nats != NULL;

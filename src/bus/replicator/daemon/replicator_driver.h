@@ -7,8 +7,8 @@
 #include "bus/nats/bus_link.h"
 #include "bus/replicator/replicator_io.h"
 
-struct replicator_driver { /* zeroed but for `k` */
-    struct kith *k;
+struct replicator_driver { /* zeroed but for `conn` */
+    struct connection *conn;
     struct bus_link link;
     kith_time open_us;  /* no connection is attempted before */
     kith_time quiet_us; /* no timeout is logged before */

@@ -1,16 +1,13 @@
 #include "bus/rpc/daemon/bus_caller.h"
 
-#include "cmd/kith/ask.h"
+#include "bus/rpc/call_cache.h"
 #include "control/catalog/bus.h" /* BUS_ALIVE */
 #include "jsonschema/json_exact.h"
-#include "os/file.h"
-#include "spec/encoding.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define INPUT_MAX (8u << 20)
 #define NOBODY    503
 #define SETTLE_US (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
 
@@ -20,7 +17,7 @@ void caller_renew(struct caller *c)
     const char *deadline = getenv("KITH_DEADLINE");
     int64_t left_ms =
         deadline ? strtoll(deadline, NULL, 10) - clock_wall_us() / KITH_MS : BUS_USUAL_MS;
-    int64_t most_ms = ask_timeout_ms(c->bus.k, BUS_USUAL_MS);
+    int64_t most_ms = connection_timeout_ms(c->bus.conn, BUS_USUAL_MS);
 
     c->until_us = clock_now_us() + (left_ms < most_ms ? left_ms : most_ms) * KITH_MS;
 }
@@ -38,16 +35,16 @@ void caller_hear_signs(struct nats *n)
     buf_deinit(&all);
 }
 
-int caller_open(struct caller *c, struct kith *k)
+int caller_open(struct caller *c, struct connection *conn)
 {
-    c->bus.k = k;
+    c->bus.conn = conn;
     caller_renew(c);
-    int status = bus_open_roaming(&c->bus, k, /* turn= */ 0);
+    int status = bus_open_limited(&c->bus, conn);
 
     if (status)
         return status;
     if (!getenv("KITH_MESSAGES")) /* services cannot ask what there is */
-        bus_learn_functions(k, NULL, &c->book);
+        bus_learn_functions(conn, NULL, &c->book);
     caller_hear_signs(c->bus.nats);
     /* A server reads its accounts again for a new token, and then closes connections that it was greeting. */
     if (c->bus.holder.is && nats_ping(c->bus.nats, c->until_us) == NATS_LOST)
@@ -69,6 +66,8 @@ int caller_move(struct caller *c)
 void caller_close(struct caller *c)
 {
     bus_close(&c->bus);
+    if (c->cache)
+        call_cache_free(c->cache);
     function_book_deinit(&c->book);
     buf_deinit(&c->headers);
 }
@@ -141,23 +140,88 @@ bool caller_is_refused(const struct caller *c, const char *function, const struc
     return why->len > 0;
 }
 
-json_t *caller_parse(struct kith *k, const char *text, size_t len)
+json_t *caller_parse(const char *text, size_t len)
 {
     json_error_t error;
     json_t *ret = json_exact_read(bytes_of(text, len), JSON_REJECT_DUPLICATES, &error);
 
     if (!ret)
-        kith_usage(k, "invalid JSON: %s, at byte %d; in a shell write '{\"a\": 1}'", error.text,
-                   error.position);
+        kith_misused("invalid JSON: %s, at byte %d; in a shell write '{\"a\": 1}'", error.text,
+                     error.position);
     return ret;
 }
 
-int caller_read_input(struct buf *ret, const char *path)
-{
-    int r = file_read(ret, strcmp(path, "-") == 0 ? "/dev/stdin" : path, INPUT_MAX);
+enum { GONE = NATS_LOST + 1, NO_SERVER };
 
-    if (r == FILE_TOO_LONG)
-        return kith_failed("%s is longer than 8 MiB", path);
-    encoding_make_plain(ret);
-    return r ? kith_failed("cannot read %s", path) : KITH_DONE;
+/* 0: an answer; NATS_LATE; NATS_LOST; GONE: who worked on it is; NO_SERVER, which has been said. */
+static int await_response(struct caller *c, const char *function, const char *text,
+                          struct nats_frame *f)
+{
+    uint64_t token = ++c->tokens, found;
+    struct call_watch w = {0};
+    bool may_repeat = caller_may_repeat(c, function);
+
+    caller_post(c, function, text, token);
+    call_watch_sent(&w, may_repeat, clock_now_us());
+    for (;;) {
+        int r = nats_next(c->bus.nats, f, kith_time_min(c->until_us, w.lost_us));
+
+        if (r == NATS_LATE && w.lost_us < c->until_us)
+            r = GONE;
+        if ((r == GONE || r == NATS_LOST) && may_repeat) {
+            if (r == NATS_LOST && caller_move(c))
+                return NO_SERVER;
+            caller_post(c, function, text, token);
+            call_watch_sent(&w, may_repeat, clock_now_us());
+        } else if (r) {
+            return r;
+        } else if (nats_token(c->bus.nats, f, &found) && found == token) {
+            if (!caller_is_early(c, function, f))
+                return 0;
+            call_watch_early(&w, clock_now_us());
+        } else if (caller_is_sign(c->bus.nats, f, &found) && found == token) {
+            call_watch_heard(&w, clock_now_us());
+        }
+    }
+}
+
+/* `text` is JSON. */
+static int call_checked(struct caller *c, const char *function, const char *text, struct bytes *ret)
+{
+    struct nats_frame f;
+    struct buf why = {0};
+    int r = await_response(c, function, text, &f);
+    int status = KITH_DONE;
+
+    if (r == NO_SERVER)
+        status = KITH_FAILED;
+    else if (r == GONE)
+        status = kith_failed("%s: " CALLER_GONE, function);
+    else if (r == NATS_LATE)
+        status = kith_failed("%s: no answer in time", function);
+    else if (r)
+        status = kith_failed("%s: the message bus: %s; the call may have completed", function,
+                             nats_why(c->bus.nats));
+    else if (caller_is_refused(c, function, &f, &why))
+        status = kith_failed("%s: %s", function, buf_cstr(&why));
+    else
+        *ret = f.payload;
+    buf_deinit(&why);
+    return status;
+}
+
+int caller_call(struct caller *c, const char *function, const char *text, struct bytes *ret)
+{
+    struct known_function *known = function_book_find(&c->book, bytes_str(function));
+    json_t *arguments = caller_parse(text, strlen(text));
+    struct buf why = {0};
+    int status = KITH_USAGE;
+
+    if (arguments && known && !function_takes(known, arguments, &why))
+        status = kith_failed("%s: %s", function, buf_cstr(&why));
+    else if (arguments)
+        status = call_checked(c, function, text, ret);
+    json_decref(arguments);
+    buf_deinit(&why);
+    return status;
 }

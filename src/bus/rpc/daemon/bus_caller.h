@@ -19,9 +19,10 @@ struct caller {
     kith_time settled_us; /* workers that lost the same server are back by then */
     struct buf headers;
     uint64_t tokens;
+    struct call_cache *cache; /* results of pure functions, for caller_call_many() */
 };
 
-int caller_open(struct caller *c, struct kith *k);
+int caller_open(struct caller *c, struct connection *conn);
 void caller_close(struct caller *c);
 void caller_renew(struct caller *c); /* the next call has its whole time */
 /* Its server is lost: goes to another one. No answer to a former call comes there. */
@@ -40,8 +41,15 @@ bool caller_is_receipt(const struct nats_frame *f); /* no result, but CALLER_KEP
 bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
                        struct buf *why);
 
-/* NULL: it has been said. */
-json_t *caller_parse(struct kith *k, const char *text, size_t len);
-int caller_read_input(struct buf *ret, const char *path); /* a file, or standard input: - */
+/* Parses JSON from the user. NULL: it is invalid, which has been reported as a usage error. */
+json_t *caller_parse(const char *text, size_t len);
+
+/* Calls a function with the JSON `text`, and waits for the result, which is borrowed until the next call. Returns an
+ * exit status, and has reported any error. */
+int caller_call(struct caller *c, const char *function, const char *text, struct bytes *ret);
+
+/* Makes the calls of a request of bus/rpc/call_graph.h, each as soon as its arguments are known. On KITH_DONE *ret is
+ * the new response, which also lists the calls that have failed. Other errors have been reported. */
+int caller_call_many(struct caller *c, const json_t *request, json_t **ret);
 
 #endif

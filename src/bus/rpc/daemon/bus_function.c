@@ -8,7 +8,6 @@
 #include "bus/rpc/call_cache.h"
 #include "bus/rpc/daemon/bus_program.h"
 #include "bus/rpc/function_book.h"
-#include "cmd/kith/kith.h"
 #include "control/catalog/bus.h" /* BUS_ALIVE */
 #include "jsonschema/json_exact.h"
 #include "os/file.h"
@@ -432,7 +431,7 @@ static void drop_all(struct worker *w)
         if (j->runs)
             program_kill(&j->program);
         while (j->runs && !program_go_on(&j->program, &status))
-            bus_pause();
+            ask_pause();
         forget(w, 0);
     }
 }
@@ -462,21 +461,20 @@ static int learn(struct worker *w)
     return status;
 }
 
-int bus_function_serve(struct kith *k)
+int bus_function_serve(struct connection *conn, char *const *argv)
 {
     struct worker *w = mem_alloc(sizeof(*w)); /* too large for the stack */
     struct bus_link b = {0};
-    struct ulid id = bus_fresh_id();
+    struct ulid id = ask_fresh_id();
     int status = learn(w);
 
     snprintf(w->id, sizeof(w->id), "%s", ulid_text(&id).s);
-    k->args.words[k->args.words_n] = NULL; /* the verb's own two words have made room */
-    w->argv = (char *const *)(uintptr_t)k->args.words;
+    w->argv = argv;
     w->cache = call_cache_new(CACHE_BYTES);
     signal(SIGTERM, end);
     signal(SIGPIPE, SIG_IGN);
     for (unsigned turn = 0;
-         status == KITH_DONE && (status = bus_open_roaming(&b, k, turn)) == KITH_DONE; turn++) {
+         status == KITH_DONE && (status = bus_open_roaming(&b, conn, turn)) == KITH_DONE; turn++) {
         w->nats = b.nats;
         int ended = serve(w);
 

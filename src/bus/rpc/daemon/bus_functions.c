@@ -1,31 +1,25 @@
-/* `kith functions`: what can be called, by the files of services and by what answers on the message bus. */
+/* Finds the functions that can be called: those that services declare, and those that respond on the message bus. */
 #include "bus/nats/bus_link.h"
 #include "bus/rpc/function_book.h"
-#include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith/ask.h"
-#include "cmd/kith/object.h"
-#include "jsonschema/json_exact.h"
 
 #include <string.h>
 
 #define INFO_US (200 * KITH_MS) /* micro services answer within */
 
-/* ---- finding them ---- */
-
-static bool bus_runs(struct kith *k)
+static bool bus_runs(struct connection *conn)
 {
-    struct ask a = ask_once(k, WIRE_GET_BUS, &(struct get_bus){0}, ASK_TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_BUS, &(struct get_bus){0}, ASK_TIMEOUT_MS);
     const struct bus *says = a.answer;
 
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS && says->servers_n &&
-           (!says->holder || bus_may(&(struct bus_link){.k = k, .holder.is = true},
+           (!says->holder || bus_may(&(struct bus_link){.conn = conn, .holder.is = true},
                                      ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)));
 }
 
-static void add_declared(struct kith *k, struct function_book *ret)
+static void add_declared(struct connection *conn, struct function_book *ret)
 {
-    struct ask a =
-        ask_once(k, WIRE_GET_SERVICES, &(struct get_services){.functions = true}, ASK_TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_SERVICES,
+                                  &(struct get_services){.functions = true}, ASK_TIMEOUT_MS);
     const struct services *all =
         a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.answer : NULL;
 
@@ -68,11 +62,11 @@ static void add_found(struct function_book *ret, struct bytes text)
     json_decref(info);
 }
 
-void bus_learn_functions(struct kith *k, struct bus_link *b, struct function_book *ret)
+void bus_learn_functions(struct connection *conn, struct bus_link *b, struct function_book *ret)
 {
     struct nats_frame f;
 
-    add_declared(k, ret);
+    add_declared(conn, ret);
     if (!b)
         return;
     kith_time until_us = clock_now_us() + INFO_US;
@@ -82,89 +76,13 @@ void bus_learn_functions(struct kith *k, struct bus_link *b, struct function_boo
         add_found(ret, f.payload);
 }
 
-/* ---- showing them ---- */
-
-static int learn(struct kith *k, struct function_book *ret)
+int bus_find_functions(struct connection *conn, struct function_book *ret)
 {
     struct bus_link b = {0};
-    int status = bus_runs(k) ? bus_open(&b, k) : KITH_DONE;
+    int status = bus_runs(conn) ? bus_open(&b, conn) : KITH_DONE;
 
     if (status == KITH_DONE)
-        bus_learn_functions(k, b.nats ? &b : NULL, ret);
+        bus_learn_functions(conn, b.nats ? &b : NULL, ret);
     bus_close(&b);
-    return status;
-}
-
-static json_t *schema_of(struct bytes text)
-{
-    json_t *ret = json_exact_read(text, 0, /* error= */ NULL);
-
-    return ret ? ret : json_true();
-}
-
-static json_t *row(const struct known_function *f, bool whole)
-{
-    const struct function_spec *s = &f->spec;
-    json_t *ret = json_pack("{s:s, s:s, s:s, s:s, s:s}", "function", s->name.data, "version",
-                            s->version.data, "effect",
-                            s->pure         ? "pure"
-                            : s->idempotent ? "idempotent"
-                                            : "once",
-                            "service", f->service.data, "about", s->about.data);
-
-    if (whole) {
-        json_object_set_new(ret, "input", schema_of(s->input));
-        json_object_set_new(ret, "output", schema_of(s->output));
-    }
-    return ret;
-}
-
-static int show_one(struct kith *k, const struct function_book *book, const char *name)
-{
-    const struct known_function *f = function_book_find(book, bytes_str(name));
-
-    if (!f)
-        return kith_failed("there is no function %s: `kith functions` lists all", name);
-    if (!object_wanted(k))
-        k->args.format = VIEW_YAML; /* schemas are no cells of a table */
-    object_show(k, row(f, /* whole= */ true));
-    return kith_print(k);
-}
-
-static int show_all(struct kith *k, const struct function_book *book)
-{
-    static const char *const columns[] = {"function", "version", "effect",
-                                          "service",  "about",   NULL};
-    json_t *rows = json_array();
-
-    for (size_t i = 0; i < book->count; i++)
-        json_array_append_new(rows, row(book->all[i], /* whole= */ object_wanted(k)));
-    return bus_show_list(k, rows, columns);
-}
-
-int bus_functions(struct kith *k)
-{
-    struct function_book book = {0};
-    const char *name = kith_word(k, 0);
-    int status = learn(k, &book);
-
-    if (status == KITH_DONE)
-        status = name ? show_one(k, &book, name) : show_all(k, &book);
-    function_book_deinit(&book);
-    return status;
-}
-
-int bus_functions_openapi(struct kith *k)
-{
-    struct function_book book = {0};
-    int status = learn(k, &book);
-
-    if (status == KITH_DONE) {
-        if (k->args.format != VIEW_YAML)
-            k->args.format = VIEW_JSON;
-        object_show(k, function_book_openapi(&book));
-        status = kith_print(k);
-    }
-    function_book_deinit(&book);
     return status;
 }

@@ -47,6 +47,17 @@ struct bus_rules_read { /* of a file */
 };
 int bus_rules_reader(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors);
 
+struct bus_rule_replay {
+    const struct rule_spec *spec;
+    int64_t from_ms; /* 0: from the oldest message */
+    /* Returns an exit status, and anything but KITH_DONE ends the replay. */
+    int (*take_result)(void *user, const struct rule_result *r);
+    void *user;
+};
+/* Runs a rule on the stored messages of its streams, and publishes nothing. On KITH_DONE *ret has its counters. */
+int bus_rule_replay(struct bus_link *b, const struct bus_rule_replay *replay,
+                    struct rule_counts *ret, struct arena *mem);
+
 /* The stream that keeps such subjects, and the number of its last message (may be NULL). KITH_FAILED: none or several
  * do, or it is a queue, which has been said. */
 int bus_rule_stream(struct bus_link *b, char *ret, size_t size, struct bytes subject,

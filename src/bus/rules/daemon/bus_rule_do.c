@@ -7,7 +7,6 @@
  * instance/RULE/rule/requests, of which alert rules say what it means.
  */
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
 #include "wire/gen/client.h"
 #include "wire/gen/history.h"
 #include "wire/gen/topic.h"
@@ -57,10 +56,10 @@ int bus_rule_do_prepare(struct bus_link *b)
     json_decref(there);
     if (status == KITH_DONE)
         status = bus_dead_prepare(b); /* what cannot be done is a dead letter */
-    if (status || bus_has_service(b->k, BUS_RULE_DO_HELPER))
+    if (status || bus_has_service(b->conn, BUS_RULE_DO_HELPER))
         return status;
     return bus_run_own(
-        b->k,
+        b->conn,
         &(struct service_spec){.name = bytes_str(BUS_RULE_DO_HELPER),
                                .user = bytes_str("root"),
                                .env = env,
@@ -100,7 +99,7 @@ static int count_alert(struct control_metrics *f, struct bytes rule)
     return KITH_DONE;
 }
 
-static void tell_figures(struct kith *k, struct control_metrics *f)
+static void tell_figures(struct connection *conn, struct control_metrics *f)
 {
     if (clock_now_us() - f->told_us < FIGURE_US)
         return;
@@ -112,7 +111,7 @@ static void tell_figures(struct kith *k, struct control_metrics *f)
 
         if (!f->of[i].rule[0])
             continue;
-        ask_once(k, WIRE_GIVE_FIGURES, &request, ASK_TIMEOUT_MS);
+        connection_try(conn, WIRE_GIVE_FIGURES, &request, ASK_TIMEOUT_MS);
         f->of[i].quiet = f->of[i].n ? 0 : f->of[i].quiet + 1;
         f->of[i].n = 0;
         if (f->of[i].quiet == FIGURE_AGE)
@@ -133,11 +132,12 @@ static struct ulid id_of(const struct nats_delivery *d)
     return ret;
 }
 
-static int change(struct kith *k, enum command_kind kind, const json_t *words,
+static int change(struct connection *conn, enum command_kind kind, const json_t *words,
                   const struct nats_delivery *d, const char *rule)
 {
-    struct change request = {
-        .id = id_of(d), .kind = kind, .why = bytes_str(arena_printf(&k->mem, "the rule %s", rule))};
+    struct change request = {.id = id_of(d),
+                             .kind = kind,
+                             .why = bytes_str(arena_printf(conn->mem, "the rule %s", rule))};
     const char *service = json_string_value(json_array_get(words, 1)),
                *count = json_string_value(json_array_get(words, 2));
     uint64_t n = 0;
@@ -149,11 +149,11 @@ static int change(struct kith *k, enum command_kind kind, const json_t *words,
                            kind == COMMAND_KIND_SCALE ? " and an integer" : "");
     request.service = bytes_str(service);
     request.count = (uint32_t)n;
-    ask(k, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
+    connection_request(conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status);
     return status;
 }
 
-static int publish(struct kith *k, const json_t *words)
+static int publish(struct connection *conn, const json_t *words)
 {
     const char *topic = json_string_value(json_array_get(words, 1)),
                *text = json_string_value(json_array_get(words, 2));
@@ -162,25 +162,27 @@ static int publish(struct kith *k, const json_t *words)
 
     if (!topic)
         return kith_failed("publish: needs a topic");
-    ask(k, WIRE_PUBLISH,
+    connection_request(
+        conn, WIRE_PUBLISH,
         &(struct publish){.topic = bytes_str(topic), .payloads = &payload, .payloads_n = 1},
         WIRE_PUBLISHED, &status);
     return status;
 }
 
-static int run_job(struct kith *k, const json_t *words)
+static int run_job(struct connection *conn, const json_t *words)
 {
     const char *service = json_string_value(json_array_get(words, 1));
     int status = KITH_DONE;
 
     if (!service)
         return kith_failed("run: needs a service");
-    ask(k, WIRE_RUN_JOB, &(struct run_job){bytes_str(service)}, WIRE_JOB_BEGUN, &status);
+    connection_request(conn, WIRE_RUN_JOB, &(struct run_job){bytes_str(service)}, WIRE_JOB_BEGUN,
+                       &status);
     return status;
 }
 
-static int obey(struct kith *k, struct control_metrics *figures, const struct nats_frame *f,
-                const struct nats_delivery *d)
+static int obey(struct connection *conn, struct control_metrics *figures,
+                const struct nats_frame *f, const struct nats_delivery *d)
 {
     static const struct {
         const char *verb;
@@ -197,12 +199,12 @@ static int obey(struct kith *k, struct control_metrics *figures, const struct na
 
     for (size_t i = 0; verb && i < sizeof(changes) / sizeof(*changes); i++) {
         if (strcmp(verb, changes[i].verb) == 0)
-            status = change(k, changes[i].kind, words, d, arena_str(&k->mem, rule));
+            status = change(conn, changes[i].kind, words, d, arena_str(conn->mem, rule));
     }
     if (verb && strcmp(verb, "run") == 0)
-        status = run_job(k, words);
+        status = run_job(conn, words);
     else if (verb && strcmp(verb, "publish") == 0)
-        status = publish(k, words);
+        status = publish(conn, words);
     else if (verb && strcmp(verb, "alert") == 0)
         status = count_alert(figures, rule);
     json_decref(words);
@@ -236,28 +238,29 @@ static int take(struct bus_link *b, struct control_metrics *figures)
     if (status || !nats_delivery_read(&d, f.reply))
         return status;
     snprintf(reply, sizeof(reply), BYTES_FMT, BYTES_ARG(f.reply));
-    if (obey(b->k, figures, &f, &d) == KITH_DONE)
+    if (obey(b->conn, figures, &f, &d) == KITH_DONE)
         return answer(b, reply, "+ACK");
-    if (ask_once(b->k, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS).result == KITH_CLIENT_OK)
+    if (connection_try(b->conn, WIRE_PING, &(struct ping){0}, ASK_TIMEOUT_MS).result ==
+        KITH_CLIENT_OK)
         return KITH_DONE;
     (void)answer(b, reply, "-NAK"); /* it is the first again: later ones are not to pass it */
     return kith_failed("the daemon of this host is gone"); /* nobody cannot open its socket again */
 }
 
-int bus_rule_do(struct kith *k)
+int bus_rule_do(struct connection *conn)
 {
     static struct control_metrics figures;
     struct bus_link b = {0};
-    int status = bus_own_peer(k);
+    int status = bus_own_peer(conn);
 
     if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
+        status = bus_open_roaming(&b, conn, /* turn= */ 0);
     if (status == KITH_DONE)
         status = bus_drop_root(BUS_RULE_DO_HELPER);
     while (status == KITH_DONE) {
         status = take(&b, &figures);
-        tell_figures(k, &figures);
-        arena_reset(&k->mem);
+        tell_figures(conn, &figures);
+        arena_reset(conn->mem);
     }
     bus_close(&b);
     return status;

@@ -351,21 +351,21 @@ static int serve(struct serving *s)
     return save_all(s);
 }
 
-static int open_and_serve(struct kith *k, unsigned turn)
+static int open_and_serve(struct connection *conn, unsigned turn)
 {
     static struct serving s; /* too large for the stack */
 
     if (ends)
         return KITH_DONE;
     memset(&s, 0, sizeof(s));
-    int status = bus_open_roaming(&s.out_link, k, turn);
+    int status = bus_open_roaming(&s.out_link, conn, turn);
 
     s.out.b = &s.out_link;
     s.files.subject = "$KV." BUS_RULES ".*";
     if (status == KITH_DONE)
         status = bus_rule_buckets(&s.out_link);
     if (status == KITH_DONE)
-        status = bus_open_roaming(&s.in.link, k, s.out_link.turn);
+        status = bus_open_roaming(&s.in.link, conn, s.out_link.turn);
     if (status == KITH_DONE)
         status = serve(&s);
     s.out.n = 0; /* what has not gone out is made again */
@@ -379,7 +379,7 @@ static int open_and_serve(struct kith *k, unsigned turn)
     return status;
 }
 
-int bus_rule_serve(struct kith *k)
+int bus_rule_serve(struct connection *conn)
 {
-    return bus_work_roaming(k, open_and_serve);
+    return bus_work_roaming(conn, open_and_serve);
 }

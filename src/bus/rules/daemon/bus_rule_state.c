@@ -192,7 +192,7 @@ static int save_parts(struct bus_link *b, const struct rule_job *job, struct byt
 
     for (size_t i = 1; status == KITH_DONE && i * size < state.len; i++) {
         size_t len = state.len - i * size < size ? state.len - i * size : size;
-        struct ulid drawn = bus_fresh_id();
+        struct ulid drawn = ask_fresh_id();
         struct ulid_text id = ulid_text(&drawn);
         struct bus_letter l = {
             .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s.%" PRIu64 ".%zu",
@@ -223,7 +223,7 @@ static int save_head(struct bus_link *b, struct rule_job *job, const char *heade
                      struct bytes payload, struct arena *mem)
 {
     struct bus_refusal refusal = {0};
-    struct ulid drawn = bus_fresh_id();
+    struct ulid drawn = ask_fresh_id();
     struct ulid_text id = ulid_text(&drawn);
     struct nats_message m = {
         .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s", job->name)),
@@ -246,7 +246,7 @@ static int save_head(struct bus_link *b, struct rule_job *job, const char *heade
 
 static int save_mark(struct bus_link *b, const char *key, const char *headers, struct arena *mem)
 {
-    struct ulid drawn = bus_fresh_id();
+    struct ulid drawn = ask_fresh_id();
     struct ulid_text id = ulid_text(&drawn);
     struct bus_letter l = {.subject =
                                bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", key)),

@@ -1,11 +1,6 @@
-/* `kith rule test`: what rules would have done with the past of their streams. */
+/* Runs a rule on the stored messages of its streams, without effects. */
 #include "base/subject.h"
 #include "bus/rules/daemon/bus_rule.h"
-#include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/files.h"
-#include "cmd/kith/object.h"
-#include "view/safe.h"
-#include "view/view_yaml.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -28,38 +23,16 @@ struct past {
 
 struct trial {
     struct bus_link *b;
-    const char *name; /* with several rules each line begins with it */
+    const struct bus_rule_replay *replay;
     int status;
 };
 
-static void print(void *arg, const struct rule_result *r)
+static void take_result(void *arg, const struct rule_result *r)
 {
     struct trial *t = arg;
-    struct kith *k = t->b->k;
 
-    if (t->status)
-        return;
-    if (object_wanted(k)) {
-        json_t *o =
-            json_pack("{s:s, s:o, s:o, s:b}", "rule", t->name, "to", object_text(r->subject),
-                      "payload", object_text(r->payload), "late", r->late);
-        json_t *words = json_array();
-
-        for (uint32_t i = 0; i < r->words_n; i++)
-            json_array_append_new(words, object_text(r->words[i]));
-        if (r->words_n)
-            json_object_set(o, "do", words);
-        json_decref(words);
-        view_json_write(&k->out, o, JSON_COMPACT);
-        json_decref(o);
-    } else {
-        buf_printf(&k->out, BYTES_FMT " ", BYTES_ARG(r->subject.len ? r->subject : r->call));
-        for (uint32_t i = 0; i < r->words_n; i++)
-            buf_printf(&k->out, BYTES_FMT " ", BYTES_ARG(r->words[i]));
-        safe_line(&k->out, r->payload);
-    }
-    buf_byte(&k->out, '\n');
-    t->status = kith_print(k);
+    if (t->status == KITH_DONE)
+        t->status = t->replay->take_result(t->replay->user, r);
 }
 
 /* Adds to those that were read ahead. False: the connection is lost, or the server that had the tap. */
@@ -109,7 +82,7 @@ static int read_ahead(struct bus_link *b, struct past *p, uint32_t source, uint6
     if (p->at < p->n || !wanted)
         return KITH_DONE;
     arena_reset(&p->mem);
-    b->until_us = clock_now_us() + ask_timeout_ms(b->k, BATCH_MS) * KITH_MS;
+    b->until_us = clock_now_us() + connection_timeout_ms(b->conn, BATCH_MS) * KITH_MS;
     p->at = p->n = 0;
     while (!read_some(b, p, source, wanted, ++*token)) {
         if (open_again(b, p))
@@ -144,29 +117,19 @@ static int run_past(struct trial *t, struct rule_run *run, struct past *pasts, u
     }
 }
 
-static void report(const struct trial *t, const struct rule_run *run)
+int bus_rule_replay(struct bus_link *b, const struct bus_rule_replay *replay,
+                    struct rule_counts *ret, struct arena *mem)
 {
-    struct rule_counts c = rule_run_counts(run);
-
-    kith_tell("%s: %llu messages, %llu matched, %llu results; %llu late, %llu from the future, "
-              "%llu not JSON, %llu without its key; %zu windows or patterns are still open",
-              t->name, (unsigned long long)c.taken, (unsigned long long)c.matched,
-              (unsigned long long)c.results, (unsigned long long)c.late,
-              (unsigned long long)c.wrong_time, (unsigned long long)c.no_json,
-              (unsigned long long)c.no_key, c.panes);
-}
-
-static int try_one(struct bus_link *b, const struct rule_spec *spec, int64_t from_ms,
-                   struct arena *mem)
-{
+    const struct rule_spec *spec = replay->spec;
+    int64_t from_ms = replay->from_ms;
     struct past *pasts = arena_array(mem, spec->from_n, sizeof(*pasts));
     struct rule *rule = arena_alloc(mem, sizeof(*rule));
-    struct trial t = {.b = b, .name = arena_str(mem, spec->name)};
+    struct trial t = {.b = b, .replay = replay};
     struct rule_error error;
     char stream[80];
     int status = rule_prepare(rule, &spec->text, mem, &error) ? KITH_FAILED
                                                               : KITH_DONE; /* it was tried before */
-    struct rule_run *run = rule_run_new(rule, spec->from_n, from_ms, print, &t);
+    struct rule_run *run = rule_run_new(rule, spec->from_n, from_ms, take_result, &t);
 
     for (uint32_t i = 0; status == KITH_DONE && i < spec->from_n; i++) {
         pasts[i].subject = arena_str(mem, spec->from[i]);
@@ -183,28 +146,9 @@ static int try_one(struct bus_link *b, const struct rule_spec *spec, int64_t fro
         status = t.status;
     }
     if (status == KITH_DONE)
-        report(&t, run);
+        *ret = rule_run_counts(run);
     for (uint32_t i = 0; i < spec->from_n; i++)
         arena_deinit(&pasts[i].mem);
     rule_run_free(run);
-    return status;
-}
-
-int bus_rule_test(struct kith *k)
-{
-    struct bus_rules_read read = {0};
-    struct arena mem = {0};
-    struct bus_link b = {0};
-    int64_t from_ms =
-        args_has(&k->args, FLAG_SINCE) ? clock_wall_us() / KITH_MS - k->args.number[FLAG_SINCE] : 0;
-    int status =
-        files_read_other(kith_word(k, 0), bus_rules_reader, &read, &mem, "nothing was tested");
-
-    if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
-    for (size_t i = 0; status == KITH_DONE && i < read.n; i++)
-        status = try_one(&b, &read.specs[i], from_ms, &mem);
-    bus_close(&b);
-    arena_deinit(&mem);
     return status;
 }

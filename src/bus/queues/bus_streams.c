@@ -1,8 +1,7 @@
-/* `kith stream` and `kith queue`: what there is, and removing it. */
+#include "bus/queues/bus_streams.h"
+
 #include "base/subject.h"
 #include "bus/server/bus_growing.h"
-#include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith/ask.h"
 
 #include <string.h>
 
@@ -65,14 +64,14 @@ bool bus_has_priorities(const json_t *info)
     return ret;
 }
 
-int bus_check_name(struct kith *k, const char *name)
+int bus_check_name(const char *name)
 {
     return subject_is_stream(bytes_str(name)) && strcspn(name, "@") <= NAME_MAX_BYTES &&
                    strlen(name) <= ABROAD_MAX_BYTES
                ? KITH_DONE
-               : kith_usage(
-                     k, "%s is not a valid name: use one word of at most %d bytes, without dots",
-                     name, NAME_MAX_BYTES);
+               : kith_misused(
+                     "%s is not a valid name: use one word of at most %d bytes, without dots", name,
+                     NAME_MAX_BYTES);
 }
 
 /* ---- one ---- */
@@ -154,7 +153,7 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
     return status;
 }
 
-int bus_show_stream(struct bus_link *b, const char *name, bool queue)
+int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t **ret)
 {
     char what[160];
 
@@ -179,8 +178,9 @@ int bus_show_stream(struct bus_link *b, const char *name, bool queue)
         status = describe_queue(b, one, info, name);
     json_decref(info);
     if (status == KITH_DONE)
-        return bus_show_one(b->k, one);
-    json_decref(one);
+        *ret = one;
+    else
+        json_decref(one);
     return status;
 }
 
@@ -209,79 +209,45 @@ static int add_rows(struct bus_link *b, json_t *rows, const json_t *streams, boo
     return status;
 }
 
-static int show_all(struct bus_link *b, bool queues)
+int bus_streams_describe(struct bus_link *b, bool queues, json_t **ret)
 {
-    static const char *const of_queues[] = {"name", "subjects", "waiting", "taken", "dead", NULL};
-    static const char *const of_streams[] = {"name", "subjects", "messages", "bytes", NULL};
     json_t *rows = json_array(), *streams = bus_list_streams(b);
     int status = streams ? add_rows(b, rows, streams, queues) : KITH_FAILED;
 
     json_decref(streams);
     bus_growing_warn(bus_growth(b));
     if (status == KITH_DONE)
-        return bus_show_list(b->k, rows, queues ? of_queues : of_streams);
-    json_decref(rows);
+        *ret = rows;
+    else
+        json_decref(rows);
     return status;
-}
-
-static int show(struct kith *k, bool queue)
-{
-    struct bus_link b = {0};
-    int status = kith_word(k, 0) ? bus_check_name(k, kith_word(k, 0)) : KITH_DONE;
-
-    if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
-    if (status == KITH_DONE)
-        status =
-            kith_word(k, 0) ? bus_show_stream(&b, kith_word(k, 0), queue) : show_all(&b, queue);
-    bus_close(&b);
-    return status;
-}
-
-int bus_streams(struct kith *k)
-{
-    return show(k, /* queue= */ false);
-}
-
-int bus_queues(struct kith *k)
-{
-    return show(k, /* queue= */ true);
 }
 
 /* ---- remove ---- */
 
-int bus_remove(struct kith *k)
+int bus_stream_remove(struct bus_link *b, const char *name, bool queue)
 {
-    const char *name = kith_word(k, 0);
-    bool queue = strcmp(k->verb->name, "queue rm") == 0;
+    const char *kind = queue ? "queue" : "stream", *other = queue ? "stream" : "queue";
     struct bus_refusal refusal = {0};
-    struct bus_link b = {0};
     char what[160];
-    int status = bus_check_name(k, name);
+    int status = KITH_DONE;
 
-    if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
+    snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
+    json_t *info = bus_try(b, what, NULL, &refusal);
 
-    if (status == KITH_DONE) {
-        snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
-        json_t *info = bus_try(&b, what, NULL, &refusal);
+    if (info && bus_is_queue(info) != queue)
+        status = kith_failed("%s is a %s: `kith %s rm %s`", name, other, other, name);
+    else if (info)
+        status =
+            bus_announce(b, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM, name);
+    json_decref(info);
+    snprintf(what, sizeof(what), "STREAM.DELETE.%s", name);
+    json_t *gone = info && status == KITH_DONE ? bus_try(b, what, NULL, &refusal) : NULL;
 
-        if (info && bus_is_queue(info) != queue)
-            status = kith_failed("%s is a %s: `kith %s rm %s`", name, queue ? "stream" : "queue",
-                                 queue ? "stream" : "queue", name);
-        else if (info)
-            status = bus_announce(&b, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM);
-        json_decref(info);
-        snprintf(what, sizeof(what), "STREAM.DELETE.%s", name);
-        json_t *gone = info && status == KITH_DONE ? bus_try(&b, what, NULL, &refusal) : NULL;
-
-        json_decref(gone);
-        if (!gone && status == KITH_DONE)
-            status = refusal.code == 404
-                         ? kith_failed("there is no %s %s", queue ? "queue" : "stream", name)
-                     : refusal.code ? kith_failed("%s: %s", name, refusal.text)
-                                    : KITH_FAILED;
-    }
-    bus_close(&b);
-    return status;
+    json_decref(gone);
+    if (gone || status)
+        return status;
+    return refusal.code == 404 ? kith_failed("there is no %s %s", kind, name)
+           : refusal.code      ? kith_failed("%s: %s", name, refusal.text)
+                               : KITH_FAILED;
 }

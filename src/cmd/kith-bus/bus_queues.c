@@ -1,7 +1,8 @@
-/* `kith stream new` and `kith queue new`. */
+/* The commands of `kith stream` and `kith queue`. */
 #include "base/subject.h"
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/ask.h"
+#include "cmd/kith/object.h"
 #include "spec/units.h"
 
 #include <stdio.h>
@@ -10,6 +11,73 @@
 #define DEADLINE_MS 30000
 #define TRIES       5
 #define NS_OF_MS    INT64_C(1000000)
+
+static int show_one(struct kith *k, struct bus_link *b, bool queue)
+{
+    json_t *one;
+    int status = bus_stream_describe(b, kith_word(k, 0), queue, &one);
+
+    return status ? status : object_show_fields(k, one);
+}
+
+static int show_all(struct kith *k, struct bus_link *b, bool queues)
+{
+    static const char *const of_queues[] = {"name", "subjects", "waiting", "taken", "dead", NULL};
+    static const char *const of_streams[] = {"name", "subjects", "messages", "bytes", NULL};
+    json_t *rows;
+    int status = bus_streams_describe(b, queues, &rows);
+
+    return status ? status : object_show_rows(k, rows, queues ? of_queues : of_streams);
+}
+
+int bus_cmd_show(struct kith *k)
+{
+    bool queue = strcmp(k->verb->name, "queue") == 0;
+    struct bus_link b = {0};
+    int status = kith_word(k, 0) ? bus_check_name(kith_word(k, 0)) : KITH_DONE;
+
+    if (status == KITH_DONE)
+        status = bus_open_limited(&b, &k->conn);
+    if (status == KITH_DONE)
+        status = kith_word(k, 0) ? show_one(k, &b, queue) : show_all(k, &b, queue);
+    bus_close(&b);
+    return status;
+}
+
+int bus_cmd_remove(struct kith *k)
+{
+    const char *name = kith_word(k, 0);
+    bool queue = strcmp(k->verb->name, "queue rm") == 0;
+    struct bus_link b = {0};
+    int status = bus_check_name(name);
+
+    if (status == KITH_DONE)
+        status = bus_open_to_change(
+            &b, &k->conn, queue ? BUS_CHANGE_KIND_QUEUE_RM : BUS_CHANGE_KIND_STREAM_RM, name);
+    if (status == KITH_DONE)
+        status = bus_stream_remove(&b, name, queue);
+    bus_close(&b);
+    return status;
+}
+
+int bus_cmd_queue_retry(struct kith *k)
+{
+    const char *name = kith_word(k, 0);
+    struct bus_link b = {0};
+    uint64_t count = 0;
+    int status = bus_check_name(name);
+
+    if (status == KITH_DONE)
+        status = bus_open_to_change(&b, &k->conn, BUS_CHANGE_KIND_QUEUE_RETRY, name);
+    if (status == KITH_DONE)
+        status = bus_queue_retry(&b, name, &count);
+    bus_close(&b);
+    return status ? status
+                  : object_show_fields(
+                        k, json_pack("{s:s, s:I}", "queue", name, "retried", (json_int_t)count));
+}
+
+/* ---- creating ---- */
 
 /* As patterns of topics end. */
 static bool has_hash(const char *subject)
@@ -24,7 +92,7 @@ static int subjects_of(struct kith *k, json_t **ret)
 {
     const char *name = kith_word(k, 0);
 
-    if (bus_check_name(k, name))
+    if (bus_check_name(name))
         return KITH_USAGE;
     if (bus_is_own(name))
         return kith_usage(k, "the name %s is reserved for Kith", name);
@@ -128,70 +196,72 @@ static int check_free(struct bus_link *b, const json_t *subjects)
     return KITH_DONE;
 }
 
-static int create_new(struct bus_link *b, json_t *config)
+static int create_new(struct kith *k, struct bus_link *b, json_t *config)
 {
     struct bus_refusal refusal;
     char what[160];
 
-    snprintf(what, sizeof(what), "STREAM.CREATE.%s", kith_word(b->k, 0));
+    snprintf(what, sizeof(what), "STREAM.CREATE.%s", kith_word(k, 0));
     json_t *made = bus_try(b, what, json_incref(config), &refusal);
 
     json_decref(made);
     if (made || !refusal.code)
         return made ? KITH_DONE : KITH_FAILED;
-    if (strstr(refusal.text, BUS_NO_ROOM) && args_has(&b->k->args, FLAG_SIZE))
+    if (strstr(refusal.text, BUS_NO_ROOM) && args_has(&k->args, FLAG_SIZE))
         return kith_failed(
             "--size %s does not fit: each queue and stream reserves its --size of the servers' store, which has 10 GiB unless the file of kith-nats says otherwise",
-            b->k->args.text[FLAG_SIZE]);
+            k->args.text[FLAG_SIZE]);
     if (strstr(refusal.text, "overlap") && check_free(b, json_object_get(config, "subjects")))
         return KITH_FAILED;
-    return kith_failed("%s: %s", kith_word(b->k, 0), refusal.text);
+    return kith_failed("%s: %s", kith_word(k, 0), refusal.text);
 }
 
 /* Streams forget their oldest messages when they are full, queues refuse new ones. *ranked: it has priorities. */
-static int create(struct bus_link *b, bool queue, json_t *subjects, bool *ranked)
+static int create(struct kith *k, struct bus_link *b, bool queue, json_t *subjects, bool *ranked)
 {
-    const char *name = kith_word(b->k, 0);
+    const char *name = kith_word(k, 0);
     json_t *config =
         json_pack("{s:s, s:O, s:s, s:s, s:s, s:i, s:b}", "name", name, "subjects", subjects,
                   "retention", queue ? "workqueue" : "limits", "discard", queue ? "new" : "old",
                   "storage", "file", "num_replicas", bus_replicas(b), "allow_direct", 1);
     struct bus_refusal refusal = {0};
     char what[160];
-    int status = limits_of(b->k, config);
+    int status = limits_of(k, config);
 
     snprintf(what, sizeof(what), "STREAM.INFO.%s", name);
     json_t *info = status ? NULL : bus_try(b, what, NULL, &refusal);
 
-    *ranked = info ? bus_has_priorities(info) : args_has(&b->k->args, FLAG_PRIORITIES);
+    *ranked = info ? bus_has_priorities(info) : args_has(&k->args, FLAG_PRIORITIES);
     if (info)
-        status = check_same(b->k, config, info, queue);
+        status = check_same(k, config, info, queue);
     else if (status == KITH_DONE)
-        status = refusal.code ? create_new(b, config) : KITH_FAILED;
+        status = refusal.code ? create_new(k, b, config) : KITH_FAILED;
     json_decref(info);
     json_decref(config);
     return status;
 }
 
-static int make(struct kith *k, bool queue, int (*rest)(struct bus_link *b, bool ranked))
+static int make(struct kith *k, bool queue,
+                int (*rest)(struct kith *k, struct bus_link *b, bool ranked))
 {
     struct bus_link b = {0};
+    enum bus_change_kind kind = queue ? BUS_CHANGE_KIND_QUEUE_NEW : BUS_CHANGE_KIND_STREAM_NEW;
     json_t *subjects = NULL;
     bool ranked = false;
     int status = subjects_of(k, &subjects);
 
     if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
+        status = bus_open_to_change(&b, &k->conn, kind, kith_word(k, 0));
     if (status == KITH_DONE && bus_growing_told(&b, bytes_str(kith_word(k, 0))))
         status = KITH_FAILED; /* it would be in the way of the one that comes back */
     if (status == KITH_DONE)
-        status = bus_announce(&b, queue ? BUS_CHANGE_KIND_QUEUE_NEW : BUS_CHANGE_KIND_STREAM_NEW);
+        status = bus_announce(&b, kind, kith_word(k, 0));
     if (status == KITH_DONE)
-        status = create(&b, queue, subjects, &ranked);
+        status = create(k, &b, queue, subjects, &ranked);
     if (status == KITH_DONE && rest)
-        status = rest(&b, ranked);
+        status = rest(k, &b, ranked);
     if (status == KITH_DONE)
-        status = bus_show_stream(&b, kith_word(k, 0), queue);
+        status = show_one(k, &b, queue);
     if (status == KITH_DONE)
         bus_warn_of_version(&b);
     json_decref(subjects);
@@ -199,7 +269,7 @@ static int make(struct kith *k, bool queue, int (*rest)(struct bus_link *b, bool
     return status;
 }
 
-int bus_stream_new(struct kith *k)
+int bus_cmd_stream_new(struct kith *k)
 {
     return make(k, /* queue= */ false, /* rest= */ NULL);
 }
@@ -228,9 +298,8 @@ static json_t *waits_of(struct kith *k, int64_t deadline_ms)
     return NULL;
 }
 
-static int add_workers(struct bus_link *b, bool ranked)
+static int add_workers(struct kith *k, struct bus_link *b, bool ranked)
 {
-    struct kith *k = b->k;
     const char *name = kith_word(k, 0);
     int64_t tries = args_has(&k->args, FLAG_TRIES) ? k->args.number[FLAG_TRIES] : TRIES;
     int64_t deadline_ms =
@@ -275,7 +344,7 @@ static int add_workers(struct bus_link *b, bool ranked)
     return status ? status : bus_dead_prepare(b);
 }
 
-int bus_queue_new(struct kith *k)
+int bus_cmd_queue_new(struct kith *k)
 {
     if (args_has(&k->args, FLAG_TRIES) && !k->args.number[FLAG_TRIES])
         return kith_usage(k, "--tries 0: must be at least 1");

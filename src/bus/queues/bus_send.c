@@ -1,7 +1,7 @@
-/* `kith send`. */
+#include "bus/queues/bus_send.h"
+
 #include "base/subject.h"
-#include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith/ask.h"
+#include "bus/queues/bus_streams.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -167,16 +167,15 @@ static int check_not_copy(struct bus_link *b, const char *to)
 }
 
 /* A queue or stream by its name takes what is sent to its first subject; everything else is a subject. */
-static int find_subject(struct bus_link *b, struct buf *ret)
+static int find_subject(struct bus_link *b, const char *to, const char *priority, struct buf *ret)
 {
-    const char *to = kith_word(b->k, 0);
     struct bus_refusal refusal;
     char what[160];
 
     buf_str(ret, to);
     if (!subject_is_stream(bytes_str(to)) || strlen(to) > NAME_BYTES)
         return KITH_DONE;
-    if (!args_has(&b->k->args, FLAG_PRIORITY) &&
+    if (!priority &&
         !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(to))))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO.%s", to);
@@ -202,14 +201,14 @@ static int find_subject(struct bus_link *b, struct buf *ret)
                 ? "%s is closed: it is no longer exported, or a residency rule blocks it"
                 : "%s is closed: its realm has moved to another cluster, see `kith standby`",
             to);
-    } else if (first && args_has(&b->k->args, FLAG_PRIORITY)) {
+    } else if (first && priority) {
         status = ranked
                      ? KITH_DONE
                      : kith_failed(
                            "%s has no priorities: only a new queue can have them, with `kith queue "
                            "new NAME --priorities`",
                            to);
-        buf_printf(ret, ".%s", b->k->args.text[FLAG_PRIORITY]);
+        buf_printf(ret, ".%s", priority);
     } else if (first && strpbrk(first, "*>")) {
         status = kith_failed("%s accepts %s: name one of these subjects", to, first);
     } else if (first) {
@@ -221,7 +220,7 @@ static int find_subject(struct bus_link *b, struct buf *ret)
 }
 
 /* What is to come later waits elsewhere. Whether somebody takes it then is seen now, too. */
-static int delay(struct bus_link *b, struct address *to)
+static int delay(struct bus_link *b, struct address *to, int64_t delay_ms)
 {
     struct buf subject = {0};
 
@@ -235,60 +234,33 @@ static int delay(struct bus_link *b, struct address *to)
     buf_printf(&subject, "later." BYTES_FMT, BYTES_ARG(buf_bytes(&to->subject)));
     buf_deinit(&to->subject);
     to->subject = subject;
-    buf_printf(&to->headers, "Later-After: %lldms\r\n", (long long)b->k->args.number[FLAG_AFTER]);
+    buf_printf(&to->headers, "Later-After: %lldms\r\n", (long long)delay_ms);
     return status;
 }
 
-static int check_send(struct kith *k)
+int bus_send(struct bus_link *b, const struct bus_sending *s)
 {
-    const char *to = kith_word(k, 0), *text = kith_word(k, 1);
-
-    if (!subject_ok(bytes_str(to)) || strpbrk(to, "*>"))
-        return kith_usage(k, "%s is not a subject: use words separated by dots, such as orders.new",
-                          to);
-    if (args_has(&k->args, FLAG_LINES) && text && strcmp(text, "-") != 0)
-        return kith_usage(k, "--lines reads standard input: give no text, or -");
-    if (args_has(&k->args, FLAG_LINES) && args_has(&k->args, FLAG_ID))
-        return kith_usage(k, "--id is for one message, --lines sends several");
-    if (args_has(&k->args, FLAG_PRIORITY) && !bus_priority_known(k->args.text[FLAG_PRIORITY]))
-        return kith_usage(k, "--priority %s: expected high, normal or low",
-                          k->args.text[FLAG_PRIORITY]);
-    if (args_has(&k->args, FLAG_PRIORITY) && strchr(to, '.'))
-        return kith_usage(k, "--priority requires the name of a queue, not a subject");
-    if (args_has(&k->args, FLAG_ID) && strpbrk(k->args.text[FLAG_ID], "\r\n"))
-        return kith_usage(k, "--id: must be a single line");
-    return KITH_DONE;
-}
-
-int bus_send(struct kith *k)
-{
-    const char *text = kith_word(k, 1), *id = k->args.text[FLAG_ID];
-    struct bus_link b = {0};
+    const char *id = s->id;
     struct address to = {0};
-    int status = check_send(k);
+    int status = check_not_copy(b, s->to);
 
     if (status == KITH_DONE)
-        status = bus_open_roaming(&b, k, /* turn= */ 0);
-    if (status == KITH_DONE)
-        status = check_not_copy(&b, kith_word(k, 0));
-    if (status == KITH_DONE)
-        status = find_subject(&b, &to.subject);
-    if (status == KITH_DONE && args_has(&k->args, FLAG_AFTER))
-        status = delay(&b, &to);
-    if (id && args_has(&k->args, FLAG_AFTER)) { /* those for all queues wait in one stream */
+        status = find_subject(b, s->to, s->priority, &to.subject);
+    if (status == KITH_DONE && s->delayed)
+        status = delay(b, &to, s->delay_ms);
+    if (id && s->delayed) { /* those for all queues wait in one stream */
         buf_printf(&to.id, BYTES_FMT " %s", BYTES_ARG(buf_bytes(&to.subject)), id);
         id = buf_cstr(&to.id);
     }
     bus_trace_write(&to.headers, ask_trace());
-    if (status == KITH_DONE && args_has(&k->args, FLAG_LINES))
-        status = send_lines(&b, &to);
-    else if (status == KITH_DONE && text && strcmp(text, "-") == 0)
-        status = send_stdin(&b, &to, id);
+    if (status == KITH_DONE && s->lines)
+        status = send_lines(b, &to);
+    else if (status == KITH_DONE && !s->text)
+        status = send_stdin(b, &to, id);
     else if (status == KITH_DONE)
-        status = store_one(&b, &to, bytes_str(text ? text : ""), id);
+        status = store_one(b, &to, bytes_str(s->text), id);
     buf_deinit(&to.subject);
     buf_deinit(&to.headers);
     buf_deinit(&to.id);
-    bus_close(&b);
     return status;
 }

@@ -1,19 +1,11 @@
-/* `kith receive`: prints the messages that a queue or stream has, and goes on with another server when one is lost. */
-#include "base/base64.h"
-#include "base/mem.h"
-#include "cmd/kith-bus/bus_verbs.h"
-#include "cmd/kith/ask.h"
-#include "cmd/kith/object.h"
+#include "bus/queues/bus_receive.h"
+#include "bus/queues/bus_streams.h"
 #include "view/rfc3339.h"
-#include "view/safe.h"
-#include "view/view_yaml.h"
-#include "wire/text.h"
 
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #define AHEAD    16 /* messages asked for at once: a server drops a client that is 64 MB behind */
 #define IN_A_ROW 3  /* after so many more are expected */
@@ -27,75 +19,13 @@ struct ahead {
 
 struct receiver {
     struct bus_link *b;
-    const char *name;
-    uint64_t left;      /* until --count is reached; 0: it was not given */
-    bool waits;         /* for what is not there yet */
-    kith_time until_us; /* --timeout */
-    uint64_t seq;       /* the next that is looked at */
-    bool ranked;        /* the queue has priorities */
-    uint64_t in_a_row;  /* messages that were there at once, and without a gap */
+    const struct bus_receiving *order;
+    uint64_t left;     /* of the count */
+    uint64_t seq;      /* the next that is looked at */
+    bool ranked;       /* the queue has priorities */
+    uint64_t in_a_row; /* messages that were there at once, and without a gap */
     struct ahead ahead;
 };
-
-static json_t *headers_object(struct bytes lines)
-{
-    json_t *ret = json_object();
-
-    while (lines.len) {
-        const uint8_t *end = memchr(lines.data, '\n', lines.len);
-        size_t len = end ? (size_t)(end - lines.data) : lines.len;
-        const uint8_t *colon = memchr(lines.data, ':', len);
-        char *name =
-            colon ? bytes_to_str(bytes_of(lines.data, (size_t)(colon - lines.data))) : NULL;
-
-        if (name)
-            json_object_set_new(ret, name, object_text(nats_frame_header(lines, name)));
-        mem_free(name);
-        len += end != NULL;
-        lines = bytes_of(lines.data + len, lines.len - len);
-    }
-    return ret;
-}
-
-/* JSON has the payload as text, or else in base64, as `kith subscribe` has it. */
-static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tries)
-{
-    json_t *o = json_pack("{s:o, s:I, s:o}", "subject", object_text(m->subject), "seq",
-                          (json_int_t)m->seq, "at", object_text(m->time));
-
-    if (tries)
-        json_object_set_new(o, "tries", json_integer((json_int_t)tries));
-    if (m->headers.len)
-        json_object_set_new(o, "headers", headers_object(m->headers));
-    if (wire_text_ok(m->payload))
-        json_object_set_new(o, "payload", object_text(m->payload));
-    else
-        json_object_set_new(o, "payload_base64", json_string(base64_text(&k->mem, m->payload)));
-    view_json_write(&k->out, o, JSON_COMPACT);
-    buf_byte(&k->out, '\n');
-    json_decref(o);
-}
-
-/* The payload alone, a line of its own, for a shell; with -o wide when and where it was sent, too. */
-static int print_one(struct kith *k, const struct bus_stored *m, uint64_t tries)
-{
-    if (object_wanted(k)) {
-        print_object(k, m, tries);
-        return kith_print(k);
-    }
-    if (k->args.format == VIEW_WIDE) {
-        safe_line(&k->out, m->time);
-        buf_str(&k->out, "  ");
-        safe_line(&k->out, m->subject);
-        buf_str(&k->out, "  ");
-    }
-    if (isatty(STDOUT_FILENO))
-        safe_lines(&k->out, m->payload);
-    else
-        buf_append(&k->out, m->payload.data, m->payload.len);
-    buf_byte(&k->out, '\n');
-    return kith_print(k);
-}
 
 enum { RECEIVE_NONE = -1 }; /* beside exit statuses: there is none now */
 
@@ -118,9 +48,10 @@ static void read_ahead(struct receiver *r)
     a->at = 0;
     for (size_t i = 0; i < AHEAD; i++)
         asks[i] = (struct nats_message){
-            .subject = bytes_str(arena_printf(&a->mem, "$JS.API.STREAM.MSG.GET.%s", r->name)),
+            .subject =
+                bytes_str(arena_printf(&a->mem, "$JS.API.STREAM.MSG.GET.%s", r->order->name)),
             .payload = bytes_str(arena_printf(&a->mem, "{\"seq\":%" PRIu64 "}", r->seq + i))};
-    (void)nats_request_all(r->b->nats, asks, AHEAD, take_ahead, a, ask_now() + AHEAD_US);
+    (void)nats_request_all(r->b->nats, asks, AHEAD, take_ahead, a, clock_now_us() + AHEAD_US);
 }
 
 /* Shows the next message, and takes nothing. */
@@ -134,15 +65,15 @@ static int look(struct receiver *r)
     if (r->in_a_row >= IN_A_ROW && a->messages[a->at].seq == r->seq) {
         r->seq++;
         r->in_a_row++;
-        return print_one(r->b->k, &a->messages[a->at++], 0);
+        return r->order->deliver(r->order->user, &a->messages[a->at++], 0);
     }
-    int found = bus_stored_next(r->b, &m, r->name, r->seq, ">", &r->b->k->mem);
+    int found = bus_stored_next(r->b, &m, r->order->name, r->seq, ">", r->b->conn->mem);
 
     r->in_a_row = !found && m.seq == r->seq && r->in_a_row < IN_A_ROW ? r->in_a_row + 1 : 0;
     if (found)
         return found == BUS_NONE ? RECEIVE_NONE : KITH_FAILED;
     r->seq = m.seq + 1;
-    return print_one(r->b->k, &m, 0);
+    return r->order->deliver(r->order->user, &m, 0);
 }
 
 /* That it is done is confirmed, so that it does not come again. */
@@ -160,7 +91,7 @@ static int acknowledge(struct bus_link *b, struct bytes reply)
     return status;
 }
 
-static int print_taken(struct bus_link *b, const struct nats_frame *f)
+static int deliver_taken(struct receiver *r, const struct nats_frame *f)
 {
     struct nats_delivery d = {0};
     struct buf reply = {0};
@@ -168,17 +99,17 @@ static int print_taken(struct bus_link *b, const struct nats_frame *f)
     if (!nats_delivery_read(&d, f->reply))
         return kith_failed("the message bus: a message without a way to acknowledge it");
     struct rfc3339 time = rfc3339_text(d.at_ms);
-    int status = print_one(b->k,
-                           &(struct bus_stored){.subject = f->subject,
-                                                .payload = f->payload,
-                                                .headers = nats_frame_lines(f->headers),
-                                                .seq = d.seq,
-                                                .time = bytes_str(time.s)},
-                           d.tries);
+    int status = r->order->deliver(r->order->user,
+                                   &(struct bus_stored){.subject = f->subject,
+                                                        .payload = f->payload,
+                                                        .headers = nats_frame_lines(f->headers),
+                                                        .seq = d.seq,
+                                                        .time = bytes_str(time.s)},
+                                   d.tries);
 
     buf_append(&reply, f->reply.data, f->reply.len);
     if (status == KITH_DONE)
-        status = acknowledge(b, buf_bytes(&reply));
+        status = acknowledge(r->b, buf_bytes(&reply));
     buf_deinit(&reply);
     return status;
 }
@@ -189,7 +120,7 @@ static int take_of(struct receiver *r, size_t rank)
     struct nats_frame f;
     struct buf subject = {0};
 
-    buf_printf(&subject, "$JS.API.CONSUMER.MSG.NEXT.%s." BUS_WORKERS "%s", r->name,
+    buf_printf(&subject, "$JS.API.CONSUMER.MSG.NEXT.%s." BUS_WORKERS "%s", r->order->name,
                bus_rank_end(rank));
     int status =
         bus_request(r->b,
@@ -202,13 +133,13 @@ static int take_of(struct receiver *r, size_t rank)
         return status;
     switch (nats_frame_status(&f)) {
     case 0:
-        return print_taken(r->b, &f);
+        return deliver_taken(r, &f);
     case 404: /* there is none */
     case 408:
     case 409: /* another server leads now */
         return RECEIVE_NONE;
     default:
-        return kith_failed("%s: the message bus refuses to deliver messages (%u)", r->name,
+        return kith_failed("%s: the message bus refuses to deliver messages (%u)", r->order->name,
                            nats_frame_status(&f));
     }
 }
@@ -234,18 +165,18 @@ static int receive_all(struct receiver *r, int (*next)(struct receiver *r))
         bus_renew(r->b);
         int status = next(r);
 
-        arena_reset(&r->b->k->mem);
+        arena_reset(r->b->conn->mem);
         if (status == KITH_DONE && r->left != 1) {
             r->left -= r->left > 0;
-            if (!r->waits || ask_now() < r->until_us)
+            if (!r->order->waits || clock_now_us() < r->order->until_us)
                 continue;
             status = RECEIVE_NONE;
         }
         if (status != RECEIVE_NONE)
             return status;
-        if (!r->waits)
+        if (!r->order->waits)
             return KITH_DONE;
-        if (ask_now() >= r->until_us)
+        if (clock_now_us() >= r->order->until_us)
             return r->left ? kith_failed("%llu of the messages did not arrive within the timeout",
                                          (unsigned long long)r->left)
                            : KITH_DONE;
@@ -281,34 +212,14 @@ static int check_there(struct bus_link *b, const char *name, bool queue, bool *r
                                : kith_failed("%s: %s", name, refusal.text);
 }
 
-int bus_receive(struct kith *k)
+int bus_receive(struct bus_link *b, const struct bus_receiving *order)
 {
-    const struct args *a = &k->args;
-    bool takes = args_has(a, FLAG_ACK);
-    struct bus_link b = {0};
-    struct receiver r = {
-        .b = &b,
-        .name = kith_word(k, 0),
-        .left = (uint64_t)a->number[FLAG_MESSAGES],
-        .waits = args_has(a, FLAG_MESSAGES) || args_has(a, FLAG_FOLLOW),
-        .until_us =
-            args_has(a, FLAG_TIMEOUT) ? ask_now() + a->number[FLAG_TIMEOUT] * KITH_MS : KITH_NEVER,
-    };
+    struct receiver r = {.b = b, .order = order, .left = order->count};
+    int status = check_there(b, order->name, order->consumes, &r.ranked);
 
-    if (bus_check_name(k, r.name))
-        return KITH_USAGE;
-    if (a->text[FLAG_ACK])
-        return kith_usage(k, "--ack %s: this command's --ack takes no value", a->text[FLAG_ACK]);
-    if (args_has(a, FLAG_MESSAGES) && !r.left)
-        return kith_usage(k, "--count 0: must be at least 1");
-    int status = bus_open_roaming(&b, k, /* turn= */ 0);
-
+    b->end_us = order->waits ? order->until_us : 0;
     if (status == KITH_DONE)
-        status = check_there(&b, r.name, takes, &r.ranked);
-    b.end_us = r.waits ? r.until_us : 0;
-    if (status == KITH_DONE)
-        status = receive_all(&r, takes ? take : look);
+        status = receive_all(&r, order->consumes ? take : look);
     arena_deinit(&r.ahead.mem);
-    bus_close(&b);
     return status;
 }

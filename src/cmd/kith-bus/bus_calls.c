@@ -1,0 +1,233 @@
+/* `kith call` and `kith functions`. */
+#include "bus/rpc/daemon/bus_caller.h"
+#include "cmd/kith-bus/bus_verbs.h"
+#include "cmd/kith/object.h"
+#include "jsonschema/json_exact.h"
+#include "os/file.h"
+#include "spec/encoding.h"
+#include "view/view_yaml.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define INPUT_MAX (8u << 20)
+
+/* Reads a file, or standard input for "-". */
+static int read_input(struct buf *ret, const char *path)
+{
+    int r = file_read(ret, strcmp(path, "-") == 0 ? "/dev/stdin" : path, INPUT_MAX);
+
+    if (r == FILE_TOO_LONG)
+        return kith_failed("%s is longer than 8 MiB", path);
+    encoding_make_plain(ret);
+    return r ? kith_failed("cannot read %s", path) : KITH_DONE;
+}
+
+/* ---- kith call ---- */
+
+static int print_result(struct kith *k, struct bytes text)
+{
+    if (k->args.format == VIEW_YAML) {
+        json_t *result = json_exact_read(text, 0, /* error= */ NULL);
+
+        if (!result)
+            return kith_failed("the result is not JSON: omit -o yaml to see it");
+        object_show(k, result);
+    } else {
+        buf_append(&k->out, text.data, text.len);
+        buf_byte(&k->out, '\n');
+    }
+    return kith_print(k);
+}
+
+static int call_one(struct caller *c, struct kith *k, const char *function, const char *text)
+{
+    struct bytes result;
+    int status = caller_call(c, function, text, &result);
+
+    return status ? status : print_result(k, result);
+}
+
+/* A call for each line of standard input, and its result in a line. */
+static int call_lines(struct caller *c, struct kith *k, const char *function)
+{
+    int status = KITH_DONE;
+    char *line = NULL;
+    size_t size = 0;
+
+    while (status == KITH_DONE && getline(&line, &size, stdin) > 0) {
+        line[strcspn(line, "\r\n")] = 0;
+        caller_renew(c);
+        status = call_one(c, k, function, line);
+    }
+    free(line);
+    return status;
+}
+
+int bus_cmd_call(struct kith *k)
+{
+    const char *function = kith_word(k, 0), *text = kith_word(k, 1) ? kith_word(k, 1) : "{}";
+    bool lines = args_has(&k->args, FLAG_LINES);
+    struct caller c = {0};
+    struct buf input = {0};
+
+    if (lines && kith_word(k, 1) && strcmp(text, "-") != 0)
+        return kith_usage(k, "--lines reads standard input: give no arguments, or -");
+    int status = !lines && strcmp(text, "-") == 0 ? read_input(&input, "-") : KITH_DONE;
+
+    if (status == KITH_DONE)
+        status = caller_open(&c, &k->conn);
+    if (status == KITH_DONE)
+        status = bus_need_subject(&c.bus, bytes_str(function));
+    if (status == KITH_DONE)
+        status = lines ? call_lines(&c, k, function)
+                       : call_one(&c, k, function, input.len ? buf_cstr(&input) : text);
+    buf_deinit(&input);
+    caller_close(&c);
+    return status;
+}
+
+/* ---- kith call many ---- */
+
+/* KITH_FAILED also if one of its calls has failed. */
+static int answer_request(struct caller *c, struct kith *k, const json_t *request, bool line)
+{
+    json_t *answer;
+    int status = caller_call_many(c, request, &answer);
+
+    if (status)
+        return status;
+    status = json_object_get(answer, "failed") ? KITH_FAILED : KITH_DONE;
+    if (line) {
+        view_json_write(&k->out, answer, JSON_COMPACT);
+        buf_byte(&k->out, '\n');
+        json_decref(answer);
+    } else {
+        object_show(k, answer);
+    }
+    int printed = kith_print(k);
+
+    return status ? status : printed;
+}
+
+/* Each line of standard input is a request, which is answered in a line before the next one is read. */
+static int answer_lines(struct caller *c, struct kith *k)
+{
+    int status = KITH_DONE;
+    char *line = NULL;
+    size_t size = 0;
+    ssize_t len;
+
+    while ((len = getline(&line, &size, stdin)) > 0) {
+        json_t *request = caller_parse(line, (size_t)len);
+
+        caller_renew(c);
+        int one = request ? answer_request(c, k, request, /* line= */ true) : KITH_USAGE;
+
+        status = one ? one : status;
+        json_decref(request);
+        if (one == KITH_USAGE || !c->bus.nats)
+            break;
+    }
+    free(line);
+    return status;
+}
+
+int bus_cmd_call_many(struct kith *k)
+{
+    bool lines = args_has(&k->args, FLAG_LINES);
+    struct caller c = {0};
+    struct buf input = {0};
+    json_t *request = NULL;
+    int status = lines ? KITH_DONE : read_input(&input, kith_word(k, 0) ? kith_word(k, 0) : "-");
+
+    if (status == KITH_DONE && !lines) {
+        request = caller_parse(buf_cstr(&input), input.len);
+        status = request ? KITH_DONE : KITH_USAGE;
+    }
+    if (status == KITH_DONE)
+        status = caller_open(&c, &k->conn);
+    if (status == KITH_DONE)
+        status = lines ? answer_lines(&c, k) : answer_request(&c, k, request, /* line= */ false);
+    json_decref(request);
+    buf_deinit(&input);
+    caller_close(&c);
+    return status;
+}
+
+/* ---- kith functions ---- */
+
+static json_t *schema_of(struct bytes text)
+{
+    json_t *ret = json_exact_read(text, 0, /* error= */ NULL);
+
+    return ret ? ret : json_true();
+}
+
+static json_t *row(const struct known_function *f, bool whole)
+{
+    const struct function_spec *s = &f->spec;
+    json_t *ret = json_pack("{s:s, s:s, s:s, s:s, s:s}", "function", s->name.data, "version",
+                            s->version.data, "effect",
+                            s->pure         ? "pure"
+                            : s->idempotent ? "idempotent"
+                                            : "once",
+                            "service", f->service.data, "about", s->about.data);
+
+    if (whole) {
+        json_object_set_new(ret, "input", schema_of(s->input));
+        json_object_set_new(ret, "output", schema_of(s->output));
+    }
+    return ret;
+}
+
+static int show_one(struct kith *k, const struct function_book *book, const char *name)
+{
+    const struct known_function *f = function_book_find(book, bytes_str(name));
+
+    if (!f)
+        return kith_failed("there is no function %s: `kith functions` lists all", name);
+    if (!object_wanted(k))
+        k->args.format = VIEW_YAML; /* schemas are no cells of a table */
+    object_show(k, row(f, /* whole= */ true));
+    return kith_print(k);
+}
+
+static int show_all(struct kith *k, const struct function_book *book)
+{
+    static const char *const columns[] = {"function", "version", "effect",
+                                          "service",  "about",   NULL};
+    json_t *rows = json_array();
+
+    for (size_t i = 0; i < book->count; i++)
+        json_array_append_new(rows, row(book->all[i], /* whole= */ object_wanted(k)));
+    return object_show_rows(k, rows, columns);
+}
+
+int bus_cmd_functions(struct kith *k)
+{
+    struct function_book book = {0};
+    const char *name = kith_word(k, 0);
+    int status = bus_find_functions(&k->conn, &book);
+
+    if (status == KITH_DONE)
+        status = name ? show_one(k, &book, name) : show_all(k, &book);
+    function_book_deinit(&book);
+    return status;
+}
+
+int bus_cmd_openapi(struct kith *k)
+{
+    struct function_book book = {0};
+    int status = bus_find_functions(&k->conn, &book);
+
+    if (status == KITH_DONE) {
+        if (k->args.format != VIEW_YAML)
+            k->args.format = VIEW_JSON;
+        object_show(k, function_book_openapi(&book));
+        status = kith_print(k);
+    }
+    function_book_deinit(&book);
+    return status;
+}

@@ -1,0 +1,149 @@
+/* `kith send` and `kith receive`. */
+#include "base/base64.h"
+#include "base/mem.h"
+#include "base/subject.h"
+#include "bus/queues/bus_receive.h"
+#include "bus/queues/bus_send.h"
+#include "cmd/kith-bus/bus_verbs.h"
+#include "cmd/kith/object.h"
+#include "view/safe.h"
+#include "view/view_yaml.h"
+#include "wire/text.h"
+
+#include <string.h>
+#include <unistd.h>
+
+static int check_send(struct kith *k)
+{
+    const char *to = kith_word(k, 0), *text = kith_word(k, 1);
+
+    if (!subject_ok(bytes_str(to)) || strpbrk(to, "*>"))
+        return kith_usage(k, "%s is not a subject: use words separated by dots, such as orders.new",
+                          to);
+    if (args_has(&k->args, FLAG_LINES) && text && strcmp(text, "-") != 0)
+        return kith_usage(k, "--lines reads standard input: give no text, or -");
+    if (args_has(&k->args, FLAG_LINES) && args_has(&k->args, FLAG_ID))
+        return kith_usage(k, "--id is for one message, --lines sends several");
+    if (args_has(&k->args, FLAG_PRIORITY) && !bus_priority_known(k->args.text[FLAG_PRIORITY]))
+        return kith_usage(k, "--priority %s: expected high, normal or low",
+                          k->args.text[FLAG_PRIORITY]);
+    if (args_has(&k->args, FLAG_PRIORITY) && strchr(to, '.'))
+        return kith_usage(k, "--priority requires the name of a queue, not a subject");
+    if (args_has(&k->args, FLAG_ID) && strpbrk(k->args.text[FLAG_ID], "\r\n"))
+        return kith_usage(k, "--id: must be a single line");
+    return KITH_DONE;
+}
+
+int bus_cmd_send(struct kith *k)
+{
+    const char *text = kith_word(k, 1) ? kith_word(k, 1) : "";
+    struct bus_sending sending = {
+        .to = kith_word(k, 0),
+        .text = strcmp(text, "-") == 0 ? NULL : text,
+        .lines = args_has(&k->args, FLAG_LINES),
+        .id = k->args.text[FLAG_ID],
+        .priority = k->args.text[FLAG_PRIORITY],
+        .delayed = args_has(&k->args, FLAG_AFTER),
+        .delay_ms = k->args.number[FLAG_AFTER],
+    };
+    struct bus_link b = {0};
+    int status = check_send(k);
+
+    if (status == KITH_DONE)
+        status = bus_open_limited(&b, &k->conn);
+    if (status == KITH_DONE)
+        status = bus_send(&b, &sending);
+    bus_close(&b);
+    return status;
+}
+
+static json_t *headers_object(struct bytes lines)
+{
+    json_t *ret = json_object();
+
+    while (lines.len) {
+        const uint8_t *end = memchr(lines.data, '\n', lines.len);
+        size_t len = end ? (size_t)(end - lines.data) : lines.len;
+        const uint8_t *colon = memchr(lines.data, ':', len);
+        char *name =
+            colon ? bytes_to_str(bytes_of(lines.data, (size_t)(colon - lines.data))) : NULL;
+
+        if (name)
+            json_object_set_new(ret, name, object_text(nats_frame_header(lines, name)));
+        mem_free(name);
+        len += end != NULL;
+        lines = bytes_of(lines.data + len, lines.len - len);
+    }
+    return ret;
+}
+
+/* JSON has the payload as text, or else in base64, as `kith subscribe` has it. */
+static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tries)
+{
+    json_t *o = json_pack("{s:o, s:I, s:o}", "subject", object_text(m->subject), "seq",
+                          (json_int_t)m->seq, "at", object_text(m->time));
+
+    if (tries)
+        json_object_set_new(o, "tries", json_integer((json_int_t)tries));
+    if (m->headers.len)
+        json_object_set_new(o, "headers", headers_object(m->headers));
+    if (wire_text_ok(m->payload))
+        json_object_set_new(o, "payload", object_text(m->payload));
+    else
+        json_object_set_new(o, "payload_base64", json_string(base64_text(&k->mem, m->payload)));
+    view_json_write(&k->out, o, JSON_COMPACT);
+    buf_byte(&k->out, '\n');
+    json_decref(o);
+}
+
+/* The payload alone, a line of its own, for a shell; with -o wide when and where it was sent, too. */
+static int print_one(void *user, const struct bus_stored *m, uint64_t tries)
+{
+    struct kith *k = user;
+
+    if (object_wanted(k)) {
+        print_object(k, m, tries);
+        return kith_print(k);
+    }
+    if (k->args.format == VIEW_WIDE) {
+        safe_line(&k->out, m->time);
+        buf_str(&k->out, "  ");
+        safe_line(&k->out, m->subject);
+        buf_str(&k->out, "  ");
+    }
+    if (isatty(STDOUT_FILENO))
+        safe_lines(&k->out, m->payload);
+    else
+        buf_append(&k->out, m->payload.data, m->payload.len);
+    buf_byte(&k->out, '\n');
+    return kith_print(k);
+}
+
+int bus_cmd_receive(struct kith *k)
+{
+    const struct args *a = &k->args;
+    struct bus_link b = {0};
+    struct bus_receiving r = {
+        .deliver = print_one,
+        .user = k,
+        .consumes = args_has(a, FLAG_ACK),
+        .name = kith_word(k, 0),
+        .count = (uint64_t)a->number[FLAG_MESSAGES],
+        .waits = args_has(a, FLAG_MESSAGES) || args_has(a, FLAG_FOLLOW),
+        .until_us = args_has(a, FLAG_TIMEOUT) ? clock_now_us() + a->number[FLAG_TIMEOUT] * KITH_MS
+                                              : KITH_NEVER,
+    };
+
+    if (bus_check_name(r.name))
+        return KITH_USAGE;
+    if (a->text[FLAG_ACK])
+        return kith_usage(k, "--ack %s: this command's --ack takes no value", a->text[FLAG_ACK]);
+    if (args_has(a, FLAG_MESSAGES) && !r.count)
+        return kith_usage(k, "--count 0: must be at least 1");
+    int status = bus_open_limited(&b, &k->conn);
+
+    if (status == KITH_DONE)
+        status = bus_receive(&b, &r);
+    bus_close(&b);
+    return status;
+}

@@ -1,0 +1,110 @@
+/* kith-bus: the commands and the services of the message bus. */
+#include "cmd/kith-bus/bus_verbs.h"
+#include "cmd/kith/ask.h"
+
+#include <string.h>
+
+/* The words as a program's arguments. The command's own two words have made room for the final NULL. */
+static char *const *program_of(struct kith *k)
+{
+    k->args.words[k->args.words_n] = NULL;
+    return (char *const *)(uintptr_t)k->args.words;
+}
+
+static struct bus_topics topics_of(const struct kith *k)
+{
+    return (struct bus_topics){k->args.words, (uint32_t)k->args.words_n};
+}
+
+static int grow(struct kith *k)
+{
+    return bus_grow(&k->conn, kith_word(k, 0), args_has(&k->args, FLAG_FORCE));
+}
+
+static int join_topics(struct kith *k)
+{
+    return bus_topics_join(&k->conn, topics_of(k));
+}
+
+static int watch_server(struct kith *k)
+{
+    return bus_watch(kith_word(k, 0), program_of(k) + 1);
+}
+
+static int serve_functions(struct kith *k)
+{
+    return bus_function_serve(&k->conn, program_of(k));
+}
+
+static int serve_queues(struct kith *k)
+{
+    return bus_serve(&k->conn);
+}
+
+static int serve_rules(struct kith *k)
+{
+    return bus_rule_serve(&k->conn);
+}
+
+static int serve_actions(struct kith *k)
+{
+    return bus_rule_do(ask_own_daemon(k));
+}
+
+static int serve_topics(struct kith *k)
+{
+    return bus_topics_pass(ask_own_daemon(k), topics_of(k));
+}
+
+static int serve_bridge(struct kith *k)
+{
+    return bus_replicator_serve(ask_own_daemon(k));
+}
+
+static int run_command(struct kith *k)
+{
+    static const struct {
+        const char *name;
+        int (*run)(struct kith *k);
+    } verbs[] = {
+        {"stream", bus_cmd_show},
+        {"stream new", bus_cmd_stream_new},
+        {"stream rm", bus_cmd_remove},
+        {"queue", bus_cmd_show},
+        {"queue new", bus_cmd_queue_new},
+        {"queue rm", bus_cmd_remove},
+        {"queue retry", bus_cmd_queue_retry},
+        {"queue serve", serve_queues},
+        {"rule apply", bus_cmd_rule_apply},
+        {"rule list", bus_cmd_rule_list},
+        {"rule show", bus_cmd_rule_show},
+        {"rule rm", bus_cmd_rule_remove},
+        {"rule test", bus_cmd_rule_test},
+        {"rule serve", serve_rules},
+        {"rule do", serve_actions},
+        {"send", bus_cmd_send},
+        {"receive", bus_cmd_receive},
+        {"messages grow", grow},
+        {"messages join", join_topics},
+        {"messages pass", serve_topics},
+        {"messages bridge", serve_bridge},
+        {"messages watch", watch_server},
+        {"bridge export", bus_cmd_export},
+        {"functions", bus_cmd_functions},
+        {"functions openapi", bus_cmd_openapi},
+        {"functions serve", serve_functions},
+        {"call", bus_cmd_call},
+        {"call many", bus_cmd_call_many},
+    };
+
+    for (size_t i = 0; i < sizeof(verbs) / sizeof(*verbs); i++) {
+        if (strcmp(verbs[i].name, k->verb->name) == 0)
+            return verbs[i].run(k);
+    }
+    return kith_usage(k, "kith-bus has no command %s: use kith", k->verb->name);
+}
+
+int main(int argc, char **argv)
+{
+    return kith_main(argc, argv, (struct add_ons){.bus = run_command});
+}

@@ -1,0 +1,1 @@
+unit_modules = ['bus_metrics', 'nats_inbox', 'nats_socket']
