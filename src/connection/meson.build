@@ -4,9 +4,13 @@ kith_connection = static_library(
     'kith_connection',
     files(
         'connection.c',
+        'exec_session.c',
         'older_daemon.c',
         'operator_dir.c',
+        'port_forward.c',
+        'pubsub.c',
         'request.c',
+        'suggest.c',
         'wait.c',
     ),
     include_directories: kith_inc,

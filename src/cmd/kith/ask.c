@@ -1,8 +1,8 @@
 #include "cmd/kith/ask.h"
 
 #include "cmd/kith/short_names.h"
-#include "cmd/kith/suggest.h"
 #include "connection/operator_dir.h"
+#include "connection/suggest.h"
 #include "spec/units.h"
 
 #include <limits.h>
@@ -60,6 +60,17 @@ static int load_context(struct kith *k)
     return status;
 }
 
+void ask_suggest(struct kith *k)
+{
+    /* If so, short_names_retry() has dealt with a short name that is spelled correctly. */
+    bool retried = (k->verb->flags & FLAG_BIT(FLAG_STACK)) && !k->conn.has_changed;
+
+    if (bytes_starts(bytes_str(k->verb->name), bytes_str("volume ")))
+        suggest_volume(&k->conn, kith_word(k, 0));
+    else
+        suggest_names(&k->conn, k->args.words, (size_t)k->args.words_n, retried);
+}
+
 static int report_not_found(void *user, const struct failed *refusal)
 {
     struct kith *k = user;
@@ -68,7 +79,7 @@ static int report_not_found(void *user, const struct failed *refusal)
     int status =
         kith_failed_with(fail_code_name(refusal->code), BYTES_FMT, BYTES_ARG(refusal->text));
 
-    suggest_names(k);
+    ask_suggest(k);
     return status;
 }
 

@@ -17,6 +17,9 @@ const char *ask_named_context(const struct kith *k);
 /* For a service of an add-on: selects the daemon that started it, unless -a is given. Returns &k->conn. */
 struct connection *ask_own_daemon(struct kith *k);
 
+/* After a name of the command line was not found: suggests similar ones. */
+void ask_suggest(struct kith *k);
+
 /* Parses --ack and --wait converged. Returns an exit status. */
 int ask_ack(const struct kith *k, struct ack *ret);
 

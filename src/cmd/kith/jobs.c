@@ -1,8 +1,8 @@
-/* The verbs about jobs: jobs and run. */
+/* The commands that run programs: jobs, run and exec. */
 #include "admin/log_feed.h"
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/files.h"
-#include "cmd/kith/exec.h"
+#include "connection/exec_session.h"
 #include "deploy/one_off.h"
 #include "deploy/upload.h"
 #include "view/job_fields.h"
@@ -24,9 +24,16 @@ int kith_jobs(struct kith *k)
                         WIRE_JOB_LIST, VIEW_LIST);
 }
 
+int kith_exec(struct kith *k)
+{
+    return exec_interactive(&k->conn, kith_word(k, 0), k->args.words + 1,
+                            (size_t)k->args.words_n - 1);
+}
+
 /* ---- run ---- */
 
 struct run {
+    struct connection *conn;
     struct bytes service;
     struct ulid_text id;
     struct log_feed output;
@@ -79,10 +86,10 @@ static void print_rest(struct kith *k, struct run *r, int *ret_status)
 }
 
 /* As its peer knows it now; NULL: it does not yet. */
-static const struct job_info *look(struct kith *k, const struct run *r)
+static const struct job_info *look(const struct run *r)
 {
-    struct ask a = ask_once(k, WIRE_GET_JOBS, &(struct get_jobs){r->service},
-                            ask_timeout_ms(k, ASK_TIMEOUT_MS));
+    struct ask a = connection_try(r->conn, WIRE_GET_JOBS, &(struct get_jobs){r->service},
+                                  connection_timeout_ms(r->conn, ASK_TIMEOUT_MS));
     const struct job_list *all = a.answer;
 
     for (uint32_t i = 0; a.result == KITH_CLIENT_OK && a.kind == WIRE_JOB_LIST && i < all->jobs_n;
@@ -126,10 +133,10 @@ static int not_begun(const struct run *r)
 }
 
 /* The job of a one-off container is about to be removed, so its reason is printed now. */
-static int await_container(struct kith *k, void *arg)
+static int await_container(void *arg)
 {
     const struct run *r = arg;
-    const struct job_info *j = look(k, r);
+    const struct job_info *j = look(r);
 
     if (j && is_over(j))
         return j->exit_status ? end_as(j) : kith_failed("the run exited without reading its input");
@@ -146,7 +153,7 @@ static int follow(struct kith *k, struct run *r)
 
     while (status == KITH_DONE) {
         arena_reset(&k->mem);
-        const struct job_info *j = look(k, r);
+        const struct job_info *j = look(r);
         bool over = j && is_over(j), begun = j && j->started_ms;
         struct job_info last = over ? *j : (struct job_info){0};
         struct buf reason = {0};
@@ -205,7 +212,7 @@ static bool is_name(const char *word)
 
 int kith_run(struct kith *k)
 {
-    struct run r = {.service = bytes_str(kith_word(k, 0))};
+    struct run r = {.conn = &k->conn, .service = bytes_str(kith_word(k, 0))};
     struct arena mem = {0};
     bool one_off = kith_word(k, 1) != NULL;
     int status = one_off ? one_off_create(&k->conn, kith_word(k, 0), k->args.words + 1,
@@ -220,7 +227,7 @@ int kith_run(struct kith *k)
         r.id = ulid_text(&begun->id);
         r.output = (struct log_feed){.instance = begun->id, .query.exact = true, .quiet = true};
         r.until_us = start_deadline(k);
-        status = one_off ? exec_attach(k, r.id.s, await_container, &r) : KITH_DONE;
+        status = one_off ? exec_attach(&k->conn, r.id.s, await_container, &r) : KITH_DONE;
         if (status == KITH_DONE)
             status = follow(k, &r);
     }

@@ -131,8 +131,6 @@ int kith_import_compose(struct kith *k);
 int kith_validate(struct kith *k);
 int kith_apply(struct kith *k);
 int kith_diff(struct kith *k);
-/* Not a verb: joins standard input and output to a TCP port of the instance that word 0 names. */
-int kith_exec_connect(struct kith *k, uint16_t port);
 int kith_ports(struct kith *k);
 int kith_forward(struct kith *k);
 int kith_jobs(struct kith *k);

@@ -1,6 +1,6 @@
 /* `kith cp`: files into and out of a running instance, by its own sh and tar. */
-#include "cmd/kith/exec.h"
 #include "cmd/kith/short_names.h"
+#include "connection/exec_session.h"
 #include "deploy/local_program.h"
 
 #include <errno.h>
@@ -33,7 +33,7 @@ static char *name_of(struct copy *c, const char *path)
 static int run_remote(struct copy *c, const char *script, const char *first, const char *second,
                       int in_fd, int out_fd)
 {
-    return exec_piped(c->k, c->instance,
+    return exec_piped(&c->k->conn, c->instance,
                       (const char *[]){"sh", "-c", script, "sh", first, second, NULL}, in_fd,
                       out_fd);
 }

@@ -4,9 +4,9 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/deploy/compose.h"
 #include "cmd/kith/object.h"
-#include "cmd/kith/suggest.h"
 #include "cmd/kith/terminal.h"
 #include "compose/origin.h"
+#include "connection/suggest.h"
 #include "connection/wait.h"
 #include "view/stack_fields.h"
 #include "view/view_table.h"
@@ -53,7 +53,7 @@ const struct stack_info *stacks_require(struct kith *k, const char *name, int *r
 
     if (all && !all->stacks_n) {
         *ret_status = kith_failed("there is no stack %s: `kith stacks` lists them", choice.name);
-        suggest_stack(k, choice.name);
+        suggest_stack(&k->conn, choice.name);
         return NULL;
     }
     if (all && !stacks_is_chosen(choice, all->stacks))

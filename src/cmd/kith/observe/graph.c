@@ -1,7 +1,6 @@
 /* The commands about the dependencies of services, and about their health. */
 #include "wire/gen/graph.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/suggest.h"
 #include "cmd/kith/terminal.h"
 #include "view/graph_tree.h"
 #include "wire/gen/health.h"
@@ -33,7 +32,7 @@ int kith_graph(struct kith *k)
 
     if (k->args.words_n && !graph_tree_around(&graph, all, word_or_none(k, 0), &k->mem)) {
         status = kith_failed("there is no service %s", kith_word(k, 0));
-        suggest_names(k);
+        ask_suggest(k);
         return status;
     }
     if (args_has(&k->args, FLAG_DOT))

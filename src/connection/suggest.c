@@ -1,39 +1,38 @@
-#include "cmd/kith/suggest.h"
+#include "connection/suggest.h"
 
 #include "base/nearest.h"
-#include "cmd/kith/ask.h"
 
 #include <string.h>
 
-#define TIMEOUT_MS 1000 /* it is a favour */
+#define TIMEOUT_MS 1000 /* a hint must not delay the error for long */
 
-static const char **service_names(struct kith *k, size_t *ret_n)
+static const char **service_names(struct connection *conn, size_t *ret_n)
 {
-    struct ask a = ask_once(k, WIRE_GET_SERVICES, &(struct get_services){0}, TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){0}, TIMEOUT_MS);
     const struct services *all = a.answer;
     bool there = a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
-    const char **names = arena_array(&k->mem, there ? all->services_n : 0, sizeof(*names));
+    const char **names = arena_array(conn->mem, there ? all->services_n : 0, sizeof(*names));
 
     *ret_n = there ? all->services_n : 0;
     for (size_t i = 0; i < *ret_n; i++)
-        names[i] = arena_str(&k->mem, all->services[i].name);
+        names[i] = arena_str(conn->mem, all->services[i].name);
     return names;
 }
 
-static const char **member_names(struct kith *k, size_t *ret_n)
+static const char **member_names(struct connection *conn, size_t *ret_n)
 {
-    struct ask a = ask_once(k, WIRE_GET_MEMBERS, &(struct get_members){0}, TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_MEMBERS, &(struct get_members){0}, TIMEOUT_MS);
     const struct member_list *all = a.answer;
     bool there = a.result == KITH_CLIENT_OK && a.kind == WIRE_MEMBER_LIST;
-    const char **names = arena_array(&k->mem, there ? all->members_n : 0, sizeof(*names));
+    const char **names = arena_array(conn->mem, there ? all->members_n : 0, sizeof(*names));
 
     *ret_n = there ? all->members_n : 0;
     for (size_t i = 0; i < *ret_n; i++)
-        names[i] = arena_str(&k->mem, all->members[i].name);
+        names[i] = arena_str(conn->mem, all->members[i].name);
     return names;
 }
 
-/* True: it was said, or one has this very name. */
+/* True: a suggestion was printed, or the word is one of the names. */
 static bool compare(const char *word, const char **names, size_t n)
 {
     const char *near = nearest(bytes_str(word), names, n);
@@ -43,18 +42,17 @@ static bool compare(const char *word, const char **names, size_t n)
     return near != NULL;
 }
 
-/* The short name of a stack's volume is offered its full one. */
-static void suggest_volume(struct kith *k, const char *word)
+void suggest_volume(struct connection *conn, const char *word)
 {
-    struct ask a = ask_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){0}, TIMEOUT_MS);
     const struct volume_list *all = a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST
                                         ? a.answer
                                         : &(struct volume_list){0};
-    const char **names = arena_array(&k->mem, all->volumes_n, sizeof(*names));
+    const char **names = arena_array(conn->mem, all->volumes_n, sizeof(*names));
 
     for (size_t i = 0; i < all->volumes_n; i++) {
-        names[i] = arena_str(&k->mem, all->volumes[i].name);
-        if (strcmp(names[i], arena_printf(&k->mem, BYTES_FMT "_%s",
+        names[i] = arena_str(conn->mem, all->volumes[i].name);
+        if (strcmp(names[i], arena_printf(conn->mem, BYTES_FMT "_%s",
                                           BYTES_ARG(all->volumes[i].stack), word)) == 0) {
             kith_tell("did you mean %s?", names[i]);
             return;
@@ -63,31 +61,31 @@ static void suggest_volume(struct kith *k, const char *word)
     (void)compare(word, names, all->volumes_n);
 }
 
-static const struct stack_list *all_stacks(struct kith *k)
+static const struct stack_list *all_stacks(struct connection *conn)
 {
     static const struct stack_list none;
-    struct ask a = ask_once(k, WIRE_GET_STACKS, &(struct get_stacks){0}, TIMEOUT_MS);
+    struct ask a = connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){0}, TIMEOUT_MS);
 
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.answer : &none;
 }
 
 /* Offers the full name of each stack's service whose short name is the word, or else is near it. True: there is one. */
-static bool compare_short_names(struct kith *k, const char *word, bool exact_is_reported)
+static bool compare_short_names(struct connection *conn, const char *word, bool skip_exact)
 {
-    const struct stack_list *all = all_stacks(k);
+    const struct stack_list *all = all_stacks(conn);
     size_t count = 0;
 
     for (uint32_t i = 0; i < all->stacks_n; i++)
         count += all->stacks[i].services_n;
-    const char **names = arena_array(&k->mem, count, sizeof(*names)), **next = names;
+    const char **names = arena_array(conn->mem, count, sizeof(*names)), **next = names;
 
     for (uint32_t i = 0; i < all->stacks_n; i++) {
         for (uint32_t n = 0; n < all->stacks[i].services_n; n++)
-            *next++ = arena_str(&k->mem, all->stacks[i].services[n].name);
+            *next++ = arena_str(conn->mem, all->stacks[i].services[n].name);
     }
     const char *near = nearest(bytes_str(word), names, count);
 
-    if (!near || (exact_is_reported && strcmp(near, word) == 0))
+    if (!near || (skip_exact && strcmp(near, word) == 0))
         return near != NULL;
     for (uint32_t i = 0; i < all->stacks_n; i++) {
         for (uint32_t n = 0; n < all->stacks[i].services_n; n++) {
@@ -108,23 +106,23 @@ static bool is_among(const char *word, const char **names, size_t n)
     return n > 0;
 }
 
-void suggest_service(struct kith *k, const char *instance)
+void suggest_service(struct connection *conn, const char *instance)
 {
-    const char *word = arena_str(&k->mem, bytes_of(instance, strcspn(instance, "/")));
+    const char *word = arena_str(conn->mem, bytes_of(instance, strcspn(instance, "/")));
     size_t services_n;
-    const char **services = service_names(k, &services_n);
+    const char **services = service_names(conn, &services_n);
 
     if (!compare(word, services, services_n))
-        (void)compare_short_names(k, word, /* exact_is_reported= */ false);
+        (void)compare_short_names(conn, word, /* skip_exact= */ false);
 }
 
-void suggest_stack(struct kith *k, const char *word)
+void suggest_stack(struct connection *conn, const char *word)
 {
-    const struct stack_list *all = all_stacks(k);
-    const char **names = arena_array(&k->mem, all->stacks_n, sizeof(*names));
+    const struct stack_list *all = all_stacks(conn);
+    const char **names = arena_array(conn->mem, all->stacks_n, sizeof(*names));
 
     for (uint32_t i = 0; i < all->stacks_n; i++) {
-        names[i] = arena_str(&k->mem, all->stacks[i].name);
+        names[i] = arena_str(conn->mem, all->stacks[i].name);
         for (uint32_t n = 0; n < all->stacks[i].services_n; n++) {
             const struct stack_service *s = &all->stacks[i].services[n];
 
@@ -137,25 +135,20 @@ void suggest_stack(struct kith *k, const char *word)
     (void)compare(word, names, all->stacks_n);
 }
 
-void suggest_names(struct kith *k)
+void suggest_names(struct connection *conn, const char *const *words, size_t words_n,
+                   bool skip_exact)
 {
-    if (bytes_starts(bytes_str(k->verb->name), bytes_str("volume "))) {
-        suggest_volume(k, kith_word(k, 0));
-        return;
-    }
     size_t services_n, members_n;
-    const char **services = service_names(k, &services_n);
-    const char **members = member_names(k, &members_n);
-    /* Then short_names_retry() has dealt with a short name that is spelled correctly. */
-    bool retried = (k->verb->flags & FLAG_BIT(FLAG_STACK)) && !k->conn.has_changed;
+    const char **services = service_names(conn, &services_n);
+    const char **members = member_names(conn, &members_n);
 
-    for (int i = 0; kith_word(k, i); i++) {
-        const char *word = kith_word(k, i);
+    for (size_t i = 0; i < words_n; i++) {
+        const char *word = words[i];
         bool is_count = word[strspn(word, "0123456789")] == '\0';
 
         if (is_count || compare(word, services, services_n) || is_among(word, members, members_n))
             continue;
-        if (!services_n || !compare_short_names(k, word, retried))
+        if (!services_n || !compare_short_names(conn, word, skip_exact))
             (void)compare(word, members, members_n);
     }
 }

@@ -1,9 +1,7 @@
-/* `kith exec`: a program where an instance runs, with this terminal, or this standard input and output. */
-#include "cmd/kith/exec.h"
+#include "connection/exec_session.h"
 
 #include "base/mem.h"
-#include "cmd/kith/ask.h"
-#include "cmd/kith/suggest.h"
+#include "connection/suggest.h"
 #include "os/file.h"
 #include "wire/frame.h"
 
@@ -32,7 +30,7 @@ static void on_interrupt(int number)
 }
 
 struct conversation {
-    struct kith *k;
+    struct connection *conn;
     struct exec question;
     uint8_t input[EXEC_INPUT_MAX]; /* that has not been taken */
     size_t input_len;
@@ -117,31 +115,31 @@ static void drop_input(struct conversation *c, uint64_t taken)
 /* What can only be said once is said again with the same session, so it is done once. */
 static const struct exec_said *ask_on(struct conversation *c, int *ret_status)
 {
-    kith_time until_us = ask_now() + PATIENCE_US;
+    kith_time until_us = clock_now_us() + PATIENCE_US;
     struct ask a;
 
     do {
-        a = ask_once(c->k, WIRE_EXEC, &c->question, (int)(WAIT_LONG_MS + ASK_TIMEOUT_MS));
+        a = connection_try(c->conn, WIRE_EXEC, &c->question, (int)(WAIT_LONG_MS + ASK_TIMEOUT_MS));
         if (a.result == KITH_CLIENT_OK && a.kind == WIRE_EXEC_SAID)
             return a.answer;
         if (a.result == KITH_CLIENT_OK)
             break;
         ask_pause();
-    } while (!interrupted && ask_now() < until_us);
+    } while (!interrupted && clock_now_us() < until_us);
     const struct failed *failed =
         a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.answer : NULL;
 
     *ret_status = failed ? kith_failed(BYTES_FMT, BYTES_ARG(failed->text))
                          : kith_failed("the host does not respond");
     if (failed && failed->code == FAIL_CODE_NOT_FOUND && c->question.argv_n)
-        suggest_service(c->k, arena_str(&c->k->mem, c->question.instance));
+        suggest_service(c->conn, arena_str(c->conn->mem, c->question.instance));
     return NULL;
 }
 
 /* False: it is over, and *ret_status says how. */
 static bool go_on(struct conversation *c, int *ret_status)
 {
-    arena_reset(&c->k->mem);
+    arena_reset(c->conn->mem);
     look_at_size(c);
     read_input(c);
     c->question.end = interrupted != 0;
@@ -170,28 +168,29 @@ static bool go_on(struct conversation *c, int *ret_status)
     return !said->ended && !c->question.end;
 }
 
-int kith_exec(struct kith *k)
+int exec_interactive(struct connection *conn, const char *instance, const char *const *words,
+                     size_t words_n)
 {
     struct conversation *c = mem_alloc(sizeof(*c));
     struct bytes argv[EXEC_ARGV_MAX_ITEMS];
     int status = KITH_DONE;
 
-    *c = (struct conversation){.k = k, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
-    c->question.instance = bytes_str(kith_word(k, 0));
+    *c = (struct conversation){.conn = conn, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
+    c->question.instance = bytes_str(instance);
     c->question.session = ask_fresh_id();
-    for (const char *word; (word = kith_word(k, (int)c->question.argv_n + 1)) != NULL;) {
-        if (c->question.argv_n == EXEC_ARGV_MAX_ITEMS || strlen(word) > EXEC_ARGV_MAX) {
+    for (size_t i = 0; i < words_n; i++) {
+        if (c->question.argv_n == EXEC_ARGV_MAX_ITEMS || strlen(words[i]) > EXEC_ARGV_MAX) {
             mem_free(c);
-            return kith_usage(k, "the program's arguments are too many or too long");
+            return kith_misused("the program's arguments are too many or too long");
         }
-        argv[c->question.argv_n++] = bytes_str(word);
+        argv[c->question.argv_n++] = bytes_str(words[i]);
     }
     c->question.argv = argv;
     struct wire_error err;
 
     if (wire_check(frame_kind(WIRE_EXEC)->type, &c->question, &err)) {
         mem_free(c);
-        return kith_usage(k, "%s: %s", err.field, err.why);
+        return kith_misused("%s: %s", err.field, err.why);
     }
     signal(SIGINT, on_interrupt);
     signal(SIGTERM, on_interrupt);
@@ -207,18 +206,18 @@ int kith_exec(struct kith *k)
 /* Input is read only afterwards, and output of this answer comes again with the next. */
 static bool try_attach(struct conversation *c)
 {
-    arena_reset(&c->k->mem);
-    struct ask a = ask_once(c->k, WIRE_EXEC, &c->question, ASK_TIMEOUT_MS);
+    arena_reset(c->conn->mem);
+    struct ask a = connection_try(c->conn, WIRE_EXEC, &c->question, ASK_TIMEOUT_MS);
 
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_EXEC_SAID;
 }
 
-int exec_attach(struct kith *k, const char *instance, exec_waiting *waiting, void *arg)
+int exec_attach(struct connection *conn, const char *instance, exec_waiting *waiting, void *arg)
 {
     struct conversation *c = mem_alloc(sizeof(*c));
     int status = KITH_DONE;
 
-    *c = (struct conversation){.k = k, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
+    *c = (struct conversation){.conn = conn, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
     c->question =
         (struct exec){.instance = bytes_str(instance), .session = ask_fresh_id(), .attach = true};
     signal(SIGINT, on_interrupt);
@@ -227,7 +226,7 @@ int exec_attach(struct kith *k, const char *instance, exec_waiting *waiting, voi
     find_terminal(c);
     while (status == KITH_DONE && !try_attach(c)) {
         usleep(ATTACH_PAUSE_US);
-        status = interrupted ? 128 + interrupted : waiting(k, arg);
+        status = interrupted ? 128 + interrupted : waiting(arg);
     }
     c->question.attach = false;
     if (status == KITH_DONE) {
@@ -244,7 +243,7 @@ int exec_attach(struct kith *k, const char *instance, exec_waiting *waiting, voi
     return status;
 }
 
-int exec_piped(struct kith *k, const char *instance, const char *const argv[], int in_fd,
+int exec_piped(struct connection *conn, const char *instance, const char *const argv[], int in_fd,
                int out_fd)
 {
     struct conversation *c = mem_alloc(sizeof(*c));
@@ -252,7 +251,8 @@ int exec_piped(struct kith *k, const char *instance, const char *const argv[], i
     struct wire_error err;
     int status = KITH_DONE;
 
-    *c = (struct conversation){.k = k, .in_fd = in_fd, .out_fd = out_fd, .wait_ms = WAIT_SHORT_MS};
+    *c = (struct conversation){
+        .conn = conn, .in_fd = in_fd, .out_fd = out_fd, .wait_ms = WAIT_SHORT_MS};
     c->question = (struct exec){.instance = bytes_str(instance),
                                 .session = ask_fresh_id(),
                                 .argv = words,
@@ -260,21 +260,21 @@ int exec_piped(struct kith *k, const char *instance, const char *const argv[], i
     for (; argv[c->question.argv_n]; c->question.argv_n++)
         words[c->question.argv_n] = bytes_str(argv[c->question.argv_n]);
     if (wire_check(frame_kind(WIRE_EXEC)->type, &c->question, &err))
-        status = kith_usage(k, "%s: %s", err.field, err.why);
+        status = kith_misused("%s: %s", err.field, err.why);
     for (bool more = status == KITH_DONE; more;)
         more = go_on(c, &status);
     mem_free(c);
     return status;
 }
 
-int kith_exec_connect(struct kith *k, uint16_t port)
+int exec_connect(struct connection *conn, const char *instance, uint16_t port)
 {
     struct conversation *c = mem_alloc(sizeof(*c));
     int status = KITH_DONE;
 
-    *c = (struct conversation){.k = k, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
-    c->question = (struct exec){
-        .instance = bytes_str(kith_word(k, 0)), .session = ask_fresh_id(), .connect = port};
+    *c = (struct conversation){.conn = conn, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
+    c->question =
+        (struct exec){.instance = bytes_str(instance), .session = ask_fresh_id(), .connect = port};
     signal(SIGINT, on_interrupt);
     signal(SIGTERM, on_interrupt);
     while (go_on(c, &status))
@@ -282,7 +282,7 @@ int kith_exec_connect(struct kith *k, uint16_t port)
     c->question.connect = 0;
     c->question.end =
         true; /* a host keeps few sessions, and would keep this one for half a minute */
-    (void)ask_once(k, WIRE_EXEC, &c->question, ASK_TIMEOUT_MS);
+    (void)connection_try(conn, WIRE_EXEC, &c->question, ASK_TIMEOUT_MS);
     mem_free(c);
     return status;
 }
