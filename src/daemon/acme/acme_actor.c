@@ -116,13 +116,12 @@ static void take_job(struct acme_actor *a, struct job *job)
 static void take_answers(struct acme_actor *a)
 {
     struct epoll_event events[EVENTS_MAX];
-    struct http_result result;
+    struct http_response result;
     int count = epoll_wait(a->epoll_fd, events, EVENTS_MAX, 0);
     for (int i = 0; i < count; i++)
-        http_get_ready(a->http, (int)(uint32_t)events[i].data.u64, events[i].events & EPOLLIN,
-                       events[i].events & EPOLLOUT, events[i].events & (EPOLLERR | EPOLLHUP));
+        http_get_ready(a->http, (int)(uint32_t)events[i].data.u64, events[i].events);
     http_get_time(a->http, clock_now_us());
-    while (http_get_result(a->http, &result))
+    while (http_get_next(a->http, &result))
         name_check_answered(&result);
 }
 

@@ -86,10 +86,10 @@ static void fetch(struct name_check *c, const char *address)
     const char *why = "is link-local";
     hostport_print(&endpoint, bytes_str(address), PORT);
     const char *host = arena_printf(&mem, "Host: " BYTES_FMT, BYTES_ARG(c->task->name));
-    struct http_question q = {.url = arena_printf(&mem, "http://%s/.well-known/acme-challenge/%s",
-                                                  buf_cstr(&endpoint), buf_cstr(&c->token)),
-                              .headers = &host,
-                              .headers_n = 1};
+    struct http_call q = {.url = arena_printf(&mem, "http://%s/.well-known/acme-challenge/%s",
+                                              buf_cstr(&endpoint), buf_cstr(&c->token)),
+                          .headers = &host,
+                          .headers_n = 1};
     if (ipaddr_scope(bytes_str(address)) == IPADDR_LINK_LOCAL) {
         no_address(c, c->error.len > 0
                           ? ""
@@ -140,7 +140,7 @@ static void fetch_all(struct name_check *c)
     c->until_us = clock_now_us() + NAME_CHECK_TIME;
 }
 
-void name_check_answered(const struct http_result *result)
+void name_check_answered(const struct http_response *result)
 {
     struct name_target *target = result->owner;
     struct name_check *c = target->check;
@@ -149,7 +149,8 @@ void name_check_answered(const struct http_result *result)
         arena_printf(&mem, "%s." BYTES_FMT, buf_cstr(&c->token), BYTES_ARG(c->task->thumbprint));
     target->request = NULL;
     if (result->status == 0)
-        unreachable(c, target->address, arena_printf(&mem, "does not answer (%s)", result->why));
+        unreachable(c, target->address,
+                    arena_printf(&mem, "does not answer (%s)", result->summary));
     else if (result->status != 200 || !bytes_equal_str(result->body, wanted))
         unreachable(c, target->address,
                     arena_printf(&mem,
@@ -180,7 +181,7 @@ void name_check_deinit(struct name_check *c)
         end_getent(c);
     for (uint32_t i = 0; i < c->targets_n; i++)
         if (c->targets[i].request != NULL)
-            http_get_cancel(c->http, c->targets[i].request);
+            http_get_cancel(c->targets[i].request);
     buf_deinit(&c->token);
     buf_deinit(&c->error);
 }

@@ -35,7 +35,7 @@ struct name_check { /* stays where it is from its start on */
 /* Borrows the task and `http`. */
 void name_check_start(struct name_check *c, const struct effect_acme *task, struct http_get *http);
 /* A result of `http`. */
-void name_check_answered(const struct http_result *result);
+void name_check_answered(const struct http_response *result);
 /* True: it is over, and *ret has its result. */
 bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena *mem);
 void name_check_deinit(struct name_check *c);

@@ -56,7 +56,7 @@ static void report_mended(const struct message *m, bool refused, const char *tex
 static void end(struct message *m, const char *why)
 {
     if (m->request != NULL)
-        http_get_cancel(m->sender->http, m->request);
+        http_get_cancel(m->request);
     program_stop(&m->program);
     if (m->mends)
         report_mended(m, /* refused= */ true, why);
@@ -89,11 +89,11 @@ static void post(struct message *m, const struct effect_notify *e, const struct 
         view_alerts_webhook(&body, list);
     else
         view_alerts_alertmanager(&body, list, &e->cluster, clock_wall_us() / KITH_MS);
-    struct http_question q = {.url = e->webhook.len > 0 ? arena_str(&mem, e->webhook)
-                                                        : alertmanager_url(e->alertmanager, &mem),
-                              .headers = headers,
-                              .headers_n = sizeof headers / sizeof *headers,
-                              .body = buf_bytes(&body)};
+    struct http_call q = {.url = e->webhook.len > 0 ? arena_str(&mem, e->webhook)
+                                                    : alertmanager_url(e->alertmanager, &mem),
+                          .headers = headers,
+                          .headers_n = sizeof headers / sizeof *headers,
+                          .body = buf_bytes(&body)};
     m->request = http_get_start(m->sender->http, &q, m, &why);
     if (m->request == NULL)
         end(m, why);
@@ -103,16 +103,16 @@ static void post(struct message *m, const struct effect_notify *e, const struct 
 
 static void take_results(struct alert_sender *s)
 {
-    struct http_result r;
+    struct http_response r;
     char why[64];
-    while (http_get_result(s->http, &r)) {
+    while (http_get_next(s->http, &r)) {
         struct message *m = r.owner;
         m->request = NULL;
         snprintf(why, sizeof why, "it answers with status %ld", r.status);
         if (r.status >= 200 && r.status <= 299)
             end(m, "");
         else
-            end(m, r.status != 0 ? why : r.why);
+            end(m, r.status != 0 ? why : r.summary);
     }
 }
 
@@ -301,8 +301,7 @@ static void turn(struct alert_sender *s, bool *ret_end)
     pollset_wait(&s->set, deadline(s));
     int count = epoll_wait(s->epoll_fd, events, EVENTS_MAX, 0);
     for (int i = 0; i < count; i++)
-        http_get_ready(s->http, (int)(uint32_t)events[i].data.u64, events[i].events & EPOLLIN,
-                       events[i].events & EPOLLOUT, events[i].events & (EPOLLERR | EPOLLHUP));
+        http_get_ready(s->http, (int)(uint32_t)events[i].data.u64, events[i].events);
     http_get_time(s->http, clock_now_us());
     take_results(s);
     time_out(s, clock_now_us());

@@ -33,7 +33,7 @@ static bool keeps_method(const struct checkplan *p)
     return p->status == 0 || p->status == 307 || p->status == 308;
 }
 
-static bool says_host(const struct http_question *q)
+static bool says_host(const struct http_call *q)
 {
     for (uint32_t i = 0; i < q->headers_n; i++) {
         if (strncasecmp(q->headers[i], "Host:", 5) == 0)
@@ -44,7 +44,7 @@ static bool says_host(const struct http_question *q)
 
 /* By TLS another name is asked for than the target's: the URL gets it, the connection goes to the target all the same,
  * and so does its name as Host. `headers` has a place left. */
-static void name_server(const struct checkplan *p, struct http_question *q, const char **headers,
+static void name_server(const struct checkplan *p, struct http_call *q, const char **headers,
                         struct arena *mem)
 {
     struct bytes name = plan_of(p)->server_name;
@@ -64,7 +64,7 @@ static void name_server(const struct checkplan *p, struct http_question *q, cons
     q->url = arena_printf(mem, "https://" BYTES_FMT "%s", BYTES_ARG(name), host_end);
 }
 
-static void ask_http(const struct checkplan *p, struct http_question *q, struct arena *mem)
+static void ask_http(const struct checkplan *p, struct http_call *q, struct arena *mem)
 {
     const struct check_plan *plan = plan_of(p);
     const char **headers = arena_array(mem, HEADERS_MAX, sizeof(*headers));
@@ -111,7 +111,7 @@ static struct bytes grpc_request(struct bytes service, struct arena *mem)
     return request;
 }
 
-static void ask_grpc(const struct checkplan *p, struct http_question *q, struct arena *mem)
+static void ask_grpc(const struct checkplan *p, struct http_call *q, struct arena *mem)
 {
     const char **headers = arena_array(mem, 3, sizeof(*headers));
     const struct check_plan *plan = plan_of(p);
@@ -146,8 +146,7 @@ static bool may_be_link_local(const struct checkplan *p)
 void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why)
 {
     const struct check_plan *plan = plan_of(p);
-    struct http_question q = {.unverified = plan->unverified,
-                              .no_link_local = !may_be_link_local(p)};
+    struct http_call q = {.unverified = plan->unverified, .no_link_local = !may_be_link_local(p)};
     struct arena mem = {0};
 
     if (plan->kind == RUN_KIND_HTTP) {
@@ -189,7 +188,7 @@ static bool same_host(struct bytes a, struct bytes b)
            bytes_equal(x.host, y.host);
 }
 
-static enum checkplan_found redirect(struct checkplan *p, const struct http_result *r,
+static enum checkplan_found redirect(struct checkplan *p, const struct http_response *r,
                                      struct buf *text)
 {
     struct bytes to = bytes_str(r->redirect);
@@ -209,7 +208,7 @@ static enum checkplan_found redirect(struct checkplan *p, const struct http_resu
     return CHECKPLAN_AGAIN;
 }
 
-static enum checkplan_found judge_http(struct checkplan *p, const struct http_result *r,
+static enum checkplan_found judge_http(struct checkplan *p, const struct http_response *r,
                                        struct buf *text)
 {
     const struct check_plan *plan = plan_of(p);
@@ -223,7 +222,7 @@ static enum checkplan_found judge_http(struct checkplan *p, const struct http_re
                BYTES_ARG(plan->method.len ? plan->method : bytes_str("GET")), BYTES_ARG(url));
     arena_deinit(&mem);
     if (r->status == 0) {
-        buf_str(text, r->why);
+        buf_str(text, r->summary);
         return CHECKPLAN_BAD;
     }
     buf_printf(text, "%ld", r->status);
@@ -241,7 +240,7 @@ static int grpc_status(struct bytes body)
     return body.data[GRPC_PREFIX + 1];
 }
 
-static enum checkplan_found judge_grpc(const struct checkplan *p, const struct http_result *r,
+static enum checkplan_found judge_grpc(const struct checkplan *p, const struct http_response *r,
                                        struct buf *text)
 {
     bool serves = r->status == 200 && r->grpc_status <= 0 && grpc_status(r->body) == GRPC_SERVING;
@@ -250,7 +249,7 @@ static enum checkplan_found judge_grpc(const struct checkplan *p, const struct h
     if (serves)
         buf_str(text, "serving");
     else if (r->status == 0)
-        buf_str(text, r->why);
+        buf_str(text, r->summary);
     else if (r->status != 200)
         buf_printf(text, "HTTP status %ld", r->status);
     else if (r->grpc_status > 0)
@@ -260,7 +259,7 @@ static enum checkplan_found judge_grpc(const struct checkplan *p, const struct h
     return serves ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
 }
 
-enum checkplan_found checkplan_evaluate(struct checkplan *p, const struct http_result *r,
+enum checkplan_found checkplan_evaluate(struct checkplan *p, const struct http_response *r,
                                         struct buf *text)
 {
     if (plan_of(p)->kind == RUN_KIND_HTTP)
@@ -268,6 +267,6 @@ enum checkplan_found checkplan_evaluate(struct checkplan *p, const struct http_r
     if (plan_of(p)->kind == RUN_KIND_GRPC)
         return judge_grpc(p, r, text);
     buf_printf(text, "TCP connect " BYTES_FMT ": %s", BYTES_ARG(plan_of(p)->target),
-               r->connected ? "Success" : r->why);
-    return r->connected ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
+               r->failure == HTTP_FAILURE_NONE ? "Success" : r->summary);
+    return r->failure == HTTP_FAILURE_NONE ? CHECKPLAN_GOOD : CHECKPLAN_BAD;
 }

@@ -29,7 +29,7 @@ void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, cons
 enum checkplan_found { CHECKPLAN_GOOD, CHECKPLAN_WARNING, CHECKPLAN_BAD, CHECKPLAN_AGAIN };
 
 /* What was found, and a text for people; AGAIN: it is to be started once more. */
-enum checkplan_found checkplan_evaluate(struct checkplan *p, const struct http_result *r,
+enum checkplan_found checkplan_evaluate(struct checkplan *p, const struct http_response *r,
                                         struct buf *text);
 
 #endif

@@ -111,7 +111,7 @@ static void start_http(struct checks *s, struct check *c, struct arena *mem)
     char *url = arena_printf(mem, "http://%s" BYTES_FMT "%s:%u%s" BYTES_FMT, ipv6 ? "[" : "",
                              BYTES_ARG(w->addr), ipv6 ? "]" : "", w->port, slash ? "" : "/",
                              BYTES_ARG(w->path));
-    c->request = http_get_start(s->http, &(struct http_question){.url = url}, c, &why);
+    c->request = http_get_start(s->http, &(struct http_call){.url = url}, c, &why);
     if (c->request == NULL)
         finish(s, c, false, "%s", why);
 }
@@ -275,7 +275,7 @@ static bool is_over(const struct check *c)
 static void check_free(struct checks *s, struct check *c)
 {
     if (c->request != NULL)
-        http_get_cancel(s->http, c->request);
+        http_get_cancel(c->request);
     if (c->fd >= 0)
         close(c->fd);
     printed_close(&c->printed);
@@ -365,8 +365,7 @@ static void on_ready(struct checks *s, const struct epoll_event *e)
     enum tag tag = (enum tag)(e->data.u64 >> 32);
     struct check *c = tag == TAG_HTTP ? NULL : check_of(s, fd);
     if (tag == TAG_HTTP)
-        http_get_ready(s->http, fd, e->events & EPOLLIN, e->events & EPOLLOUT,
-                       e->events & (EPOLLERR | EPOLLHUP));
+        http_get_ready(s->http, fd, e->events);
     else if (c != NULL && tag == TAG_PRINTED)
         printed_read(&c->printed);
     else if (c != NULL && tag == TAG_TCP)
@@ -375,7 +374,7 @@ static void on_ready(struct checks *s, const struct epoll_event *e)
         end_exec(s, c);
 }
 
-static void take_plan(struct checks *s, struct check *c, const struct http_result *r)
+static void take_plan(struct checks *s, struct check *c, const struct http_response *r)
 {
     struct buf text = {0};
     struct arena mem = {0};
@@ -391,8 +390,8 @@ static void take_plan(struct checks *s, struct check *c, const struct http_resul
 
 static void take_results(struct checks *s)
 {
-    struct http_result r;
-    while (http_get_result(s->http, &r)) {
+    struct http_response r;
+    while (http_get_next(s->http, &r)) {
         struct check *c = r.owner;
         c->request = NULL;
         if (c->what->plan != NULL) {
@@ -401,7 +400,7 @@ static void take_results(struct checks *s)
         }
         bool ok = r.status >= 200 && r.status <= 399;
         if (r.status == 0)
-            finish(s, c, false, "GET " BYTES_FMT ": %s", BYTES_ARG(c->what->path), r.why);
+            finish(s, c, false, "GET " BYTES_FMT ": %s", BYTES_ARG(c->what->path), r.summary);
         else
             finish(s, c, ok, "GET " BYTES_FMT " -> %ld", BYTES_ARG(c->what->path), r.status);
     }
