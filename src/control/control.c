@@ -10,7 +10,7 @@
 #include "control/control_internal.h"
 #include "control/endpoints/mesh_canaries.h"
 #include "control/endpoints/queries.h"
-#include "control/endpoints/registrar_move.h"
+#include "control/endpoints/registrar.h"
 #include "control/endpoints/remotes.h"
 #include "control/federation/bridges.h"
 #include "control/flags/flag_rollouts.h"

@@ -134,8 +134,6 @@ kith_control_sources = files(
     'endpoints/orphaned_registrations.c',
     'endpoints/queries.c',
     'endpoints/registrar.c',
-    'endpoints/registrar_check.c',
-    'endpoints/registrar_move.c',
     'endpoints/registration.c',
     'endpoints/registration_order.c',
     'endpoints/relayed.c',

@@ -76,8 +76,6 @@ kith_daemon_sources = files(
     'supervise/launcher.c',
     'supervise/discards.c',
     'supervise/procs.c',
-    'supervise/procs_find.c',
-    'supervise/procs_directory.c',
     'supervise/shell_adopt.c',
     'supervise/sizes.c',
     'telemetry/otlp_tasks.c',

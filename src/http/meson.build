@@ -30,7 +30,6 @@ kith_http_sources = files(
     'tls.c',
     'worker.c',
     '../api/model/directory.c',
-    '../api/model/directory_read.c',
     '../api/model/event_feed.c',
     '../api/model/event_list.c',
     '../api/model/fingerprint.c',

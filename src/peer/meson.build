@@ -6,7 +6,6 @@ kith_peer = static_library(
         'info.c',
         'outbox.c',
         'peer.c',
-        'peer_start.c',
         'store_watch.c',
         'stream_gate.c',
     ),

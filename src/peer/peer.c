@@ -8,17 +8,50 @@
  *      wait for the last of them, so that a burst costs one batch and few messages;
  *   5. what waits for a batch stays in the outbox, the rest leaves.
  */
-#include "peer/peer_internal.h"
+#include "peer/peer.h"
 
 #include "auth/authority.h"
 #include "base/mem.h"
+#include "base/rng.h"
 #include "control/control.h"
 #include "gossip/gossip.h"
+#include "peer/end.h"
+#include "peer/info.h"
+#include "peer/outbox.h"
+#include "peer/store_watch.h"
 #include "peer/stream_gate.h"
+#include "state/journal.h"
 #include "state/loads.h"
+#include "state/owners.h"
+#include "state/restore.h"
 
 #include <assert.h>
 #include <string.h>
+
+struct peer {
+    bool started;
+    struct rng rng;
+    struct ulid_source ulids;
+    struct post post;
+    struct state *state;
+    struct members *members;
+    struct journal *journal;
+    struct loads *loads;
+    struct sync *sync;
+    struct restore *restore;
+    struct gossip *gossip;
+    struct control *control;
+    struct outbox *outbox;
+    struct contents *shared; /* borrowed; NULL */
+    struct effects step;     /* of the step under way, before the outbox */
+    struct buf name, version;
+    struct end end;
+    struct info_about about;
+    struct store_watch disk;
+    kith_time state_at_us; /* when the state or the members want the time */
+    bool anew;             /* it begins again, and waits for nothing but the disk */
+    bool backing_up;       /* before that */
+};
 
 /* Rows that parts write in answer to rows settle in a few rounds; more means two parts undo each
  * other. */
@@ -96,7 +129,8 @@ const struct members *peer_members(const struct peer *p)
     return p->members;
 }
 
-struct turn peer_turn(struct peer *p, const struct event *event)
+/* What every part gets for this event. */
+static struct turn peer_turn(struct peer *p, const struct event *event)
 {
     return (struct turn){
         .now_us = event->now_us,
@@ -113,6 +147,98 @@ struct turn peer_turn(struct peer *p, const struct event *event)
         .first_start = p->gossip ? gossip_first_start(p->gossip) : NULL,
     };
 }
+
+/* ---- the first step ---- */
+
+static struct bytes local(const struct event_start *s, const char *name)
+{
+    for (size_t i = 0; i < s->locals_n; i++) {
+        if (bytes_equal_str(s->locals[i].name, name))
+            return s->locals[i].value;
+    }
+    return (struct bytes){0};
+}
+
+/* Each start has an incarnation larger than any before, stored before anyone hears it: so own rows
+ * never repeat a version, whatever the last run had not written down. */
+static uint64_t next_incarnation(const struct state *state, const struct event_start *s)
+{
+    uint64_t last = 0, row = state_major(state, TABLE_ID_MEMBER, ulid_bytes(&s->node));
+    struct bytes stored = local(s, "node/incarnation");
+    if (stored.len == sizeof(last))
+        memcpy(&last, stored.data, sizeof(last));
+    last = row > last ? row : last;
+    /* Rows up to the verdict's incarnation are dropped if it says that this host was forgotten (core_forget()). */
+    if (state_major(state, TABLE_ID_VERDICT, ulid_bytes(&s->node)) == last + 1)
+        last++;
+    return last + 1;
+}
+
+static void load(struct peer *p, const struct event *event)
+{
+    const struct event_start *s = &event->start;
+
+    state_clock(p->state, event->wall_us, event->now_us);
+    for (size_t i = 0; i < s->records_n; i++) {
+        if (state_load(p->state, s->records[i]) != 0)
+            effect_log(&p->step, LOG_WARN_, "a stored row is unreadable and was skipped");
+    }
+    for (size_t i = 0; i < s->locals_n; i++) {
+        state_load_collected(p->state, s->locals[i].name, s->locals[i].value);
+        (void)state_load_conflict(p->state, s->locals[i].name, s->locals[i].value);
+    }
+    static const enum table_id tables[] = {TABLE_ID_MEMBER, TABLE_ID_VERDICT};
+    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+        struct member before;
+        const struct row *row = state_first(p->state, tables[i], (struct bytes){0});
+        for (; row; row = state_next(p->state, row, (struct bytes){0}))
+            members_changed(p->members, row, event->wall_us, &before);
+    }
+    members_remembered(p->members, event->wall_us);
+}
+
+/* EVENT_START: makes the parts, loads what was stored, and starts them. */
+static void peer_start(struct peer *p, const struct event *event)
+{
+    const struct event_start *s = &event->start;
+    assert(!p->started);
+    p->started = true;
+    rng_seed(&p->rng, s->seed);
+    p->post = (struct post){.cluster = s->cluster, .self = s->node, .boot = s->boot};
+    struct state_config config = {.cluster = s->cluster,
+                                  .self = s->node,
+                                  .shared = p->shared,
+                                  .conflicts_us = s->conflicts_us};
+    p->state = state_new(&config);
+    p->members = members_new();
+    p->journal = journal_new();
+    p->loads = loads_new();
+    p->sync = sync_new(p->members);
+    p->restore = restore_new(p->members);
+    p->gossip = gossip_new(p->members, p->sync);
+    p->control = control_new(p->members);
+    p->outbox = outbox_new();
+    buf_append(&p->name, s->name.data, s->name.len);
+    buf_append(&p->version, s->version.data, s->version.len);
+    p->about.name = buf_bytes(&p->name);
+    p->about.version = buf_bytes(&p->version);
+    p->about.started_us = event->now_us;
+
+    load(p, event);
+    uint64_t incarnation = next_incarnation(p->state, s);
+    state_set_incarnation(p->state, incarnation);
+    state_put_local(p->state, bytes_str("node/incarnation"),
+                    bytes_of(&incarnation, sizeof(incarnation)));
+    if (!s->insecure)
+        owners_start(p->state, s->sign_secret);
+    struct turn t = peer_turn(p, event);
+    control_remember(p->control, &s->node);
+    gossip_start(p->gossip, &t, s);
+    control_start(p->control, &t, s);
+    restore_start(p->restore, &t, s, local(s, RESTORE_LOCAL));
+}
+
+/* ---- later steps ---- */
 
 static bool leave_receive(struct peer *p, struct turn *t, const struct incoming *in)
 {

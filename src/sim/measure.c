@@ -2,7 +2,11 @@
 
 #include "base/mem.h"
 #include "sim/measure_internal.h"
+#include "state/hash.h"
 #include "wire/frame.h"
+#include "wire/gen/service.h"
+#include "wire/gen/state.h"
+#include "wire/gen/topic.h"
 
 #include <string.h>
 
@@ -343,6 +347,50 @@ void measure_belief(struct measure *m, uint32_t host, uint32_t subject, bool ali
     settle(m, now_us);
 }
 
+/* ---- placements ---- */
+
+/* A host had none of this slot before. */
+static bool is_first(struct measured_host *h, struct bytes key)
+{
+    uint64_t bit = hash64(key) % MEASURE_SLOTS, word = bit / 64, mask = UINT64_C(1) << bit % 64;
+    bool ret = !(h->slots[word] & mask);
+
+    h->slots[word] |= mask;
+    return ret;
+}
+
+void measure_applied(struct measure *m, kith_time now_us)
+{
+    for (uint32_t k = 0; k < m->hosts_n && !m->hosts[k].slots; k++)
+        m->hosts[k].slots = mem_alloc(MEASURE_SLOTS / 8);
+    m->applied_us = now_us;
+}
+
+/* The batch is handed to the host's disk. */
+static void measure_placed(struct measure *m, uint32_t host, const struct effect_store *batch)
+{
+    struct measured_host *h = &m->hosts[host];
+
+    for (uint32_t k = 0; m->applied_us && k < batch->writes_n; k++) {
+        const struct store_write *w = &batch->writes[k];
+
+        if (w->local || w->key.data[0] != TABLE_ID_PLACEMENT || !is_first(h, w->key))
+            continue;
+        h->placed++;
+        h->placed_token = batch->token;
+    }
+}
+
+void measure_stored(struct measure *m, uint32_t host, uint64_t token, kith_time now_us)
+{
+    struct measured_host *h = &m->hosts[host];
+
+    if (h->placed_token && token >= h->placed_token) {
+        h->placed_us = now_us;
+        h->placed_token = 0;
+    }
+}
+
 /* ---- changes ---- */
 
 void measure_write(struct measure *m, uint32_t host, struct bytes storage_key, kith_time now_us)
@@ -497,4 +545,86 @@ void measure_connection(struct measure *m, uint32_t from, uint32_t to, enum net_
 {
     count_connection(&m->hosts[from], role, /* by_others= */ false, up);
     count_connection(&m->hosts[to], role, /* by_others= */ true, up);
+}
+
+/* ---- load reports of the endpoints that are needed here ---- */
+
+static void count(struct ages *a, const struct load_value *v, kith_time own_us)
+{
+    kith_time tenths = (own_us - v->taken_us) / LOADS_TENTH;
+    a->counts[tenths < MEASURE_AGES - 1 ? tenths : MEASURE_AGES - 1]++;
+}
+
+static bool is_named(const struct state *state, const struct ulid *id, struct bytes name,
+                     struct arena *mem)
+{
+    struct service_row service;
+    struct wire_error err;
+    const struct row *row = state_get(state, TABLE_ID_SERVICE, ulid_bytes(id));
+    return row && service_row_decode(&service, row->value, mem, &err) == 0 &&
+           bytes_equal(service.name, name);
+}
+
+static void look_at_endpoints(struct measure *m, const struct loads *loads,
+                              const struct state *state, struct bytes service, kith_time own_us,
+                              struct arena *mem)
+{
+    const struct row *row = state_first(state, TABLE_ID_INSTANCE, (struct bytes){0});
+    for (; row; row = state_next(state, row, (struct bytes){0})) {
+        struct instance_row i;
+        struct wire_error err;
+        struct load_value v;
+        struct ulid node, id;
+        if (instance_row_decode(&i, row->value, mem, &err) != 0 ||
+            i.state != INSTANCE_STATE_RUNNING || !is_named(state, &i.service, service, mem))
+            continue;
+        memcpy(node.b, row->key.data, sizeof(node.b));
+        memcpy(id.b, row->key.data + sizeof(node.b), sizeof(id.b));
+        if (loads_endpoint(loads, &node, &id, own_us, &v))
+            count(&m->needed_ages, &v, own_us);
+        else
+            m->needed_ages.missing++;
+    }
+}
+
+static void look_at_needed(struct measure *m, const struct measured_host *h,
+                           const struct loads *loads, const struct state *state, kith_time own_us)
+{
+    static const char before[] = "load/";
+    const size_t len = sizeof(before) - 1;
+    struct arena mem = {0};
+    struct interest_row wants;
+    struct wire_error err;
+    const struct row *row = state_get(state, TABLE_ID_INTEREST, ulid_bytes(&h->node));
+    if (row && interest_row_decode(&wants, row->value, &mem, &err) == 0) {
+        for (uint32_t i = 0; i < wants.patterns_n; i++) {
+            struct bytes p = wants.patterns[i];
+            if (p.len > len && memcmp(p.data, before, len) == 0)
+                look_at_endpoints(m, loads, state, bytes_of(p.data + len, p.len - len), own_us,
+                                  &mem);
+        }
+    }
+    arena_deinit(&mem);
+}
+
+/* ---- load reports of hosts ---- */
+
+void measure_loads(struct measure *m, uint32_t host, const struct loads *loads,
+                   const struct state *state, kith_time now_us, kith_time own_us)
+{
+    struct measured_host *h = &m->hosts[host];
+    if (now_us < m->from_us || now_us < h->loads_us)
+        return;
+    h->loads_us = now_us + MEASURE_LOADS_EVERY;
+    uint32_t stride = 1 + (m->hosts_n - 1) / MEASURE_LOADS_MAX;
+    for (uint32_t i = host % stride; i < m->hosts_n; i += stride) {
+        struct load_value v;
+        if (i == host || !m->hosts[i].runs || m->hosts[i].runs_since_us > m->from_us)
+            continue;
+        if (loads_host(loads, &m->hosts[i].node, own_us, &v))
+            count(&m->load_ages, &v, own_us);
+        else
+            m->load_ages.missing++;
+    }
+    look_at_needed(m, h, loads, state, own_us);
 }

@@ -74,8 +74,7 @@ void measure_step(struct measure *m, uint32_t host, const struct effects *effect
 void measure_loads(struct measure *m, uint32_t host, const struct loads *loads,
                    const struct state *state, kith_time now_us, kith_time own_us);
 void measure_applied(struct measure *m, kith_time now_us);
-/* It is given to the host's disk; batches up to `token` are there. */
-void measure_placed(struct measure *m, uint32_t host, const struct effect_store *batch);
+/* The batches up to `token` are on the host's disk. */
 void measure_stored(struct measure *m, uint32_t host, uint64_t token, kith_time now_us);
 void measure_received(struct measure *m, uint32_t host, struct bytes frame, kith_time now_us);
 void measure_sent(struct measure *m, uint32_t from, uint32_t to, struct bytes frame,

@@ -14,7 +14,6 @@ kith_api_consul_sources = files(
     'consul_local.c',
     'consul_routes.c',
     'filter.c',
-    'filter_match.c',
     'foreign.c',
     'keys_body.c',
     'kv.c',

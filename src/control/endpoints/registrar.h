@@ -2,9 +2,9 @@
 #define KITH_CONTROL_REGISTRAR_H
 /*
  * Handles the requests of clients that register endpoints with this host (registration.h): `register_endpoint`,
- * `register_endpoints`, `report_endpoint`, `check_endpoint` and `deregister_endpoint` (checks are handled in
- * registrar_check.c). It decides what is refused, which id a name has, and what is written. The response waits until
- * the row is on disk, and for other hosts if the client requests that (confirm.h).
+ * `register_endpoints`, `report_endpoint`, `check_endpoint` and `deregister_endpoint`. It decides what is refused,
+ * which id a name has, and what is written. The response waits until the row is on disk, and for other hosts if the
+ * client requests that (confirm.h).
  */
 #include "state/turn.h"
 
@@ -32,5 +32,13 @@ void registrar_check(struct endpoint_set *ep, struct context *c, struct turn *t,
                      const struct incoming *in);
 void registrar_deregister(struct endpoint_set *ep, struct context *c, struct turn *t,
                           const struct incoming *in);
+
+/*
+ * Updates registrations when their host starts with a different address. A registration without an explicit address
+ * follows the host. One that explicitly names the previous address follows too once the host no longer has that
+ * address, since it would otherwise be unreachable. While the host still has it, the registration is unchanged.
+ * Call it at the start, once the stored members and this host's registrations are loaded.
+ */
+void registrar_move(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 #endif

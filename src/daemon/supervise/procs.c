@@ -1,23 +1,72 @@
-#include "daemon/supervise/procs_internal.h"
+#include "daemon/supervise/procs.h"
 
 #include "base/mem.h"
+#include "base/tree.h"
 #include "daemon/actor_message.h"
+#include "daemon/lineage.h"
 #include "daemon/logs/log_retention.h"
+#include "daemon/pollset.h"
+#include "daemon/supervise/discards.h"
+#include "daemon/supervise/execs.h"
 #include "daemon/supervise/launcher.h"
+#include "daemon/supervise/shell_adopt.h"
+#include "daemon/supervise/sizes.h"
 #include "daemon/zoneinfo.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "os/procfs.h"
 #include "os/tcp.h"
 #include "runtime/confine.h"
+#include "runtime/container.h"
 #include "runtime/procenv.h"
 #include "runtime/rundir.h"
 #include "runtime/runsecrets.h"
+#include "runtime/storage_layout.h"
+
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+
+#define EXIT_UNKNOWN INT64_MIN
+
+struct instance {
+    struct ulid id;
+    char *dir;
+    int report_fd; /* -1 once it has told how it started */
+    struct report *
+        failed; /* why it did not start: told when its kith-run has cleaned up, and it can be tried again */
+    struct lineage_found data;                 /* what it started with; zero: they do not count */
+    struct process runner;                     /* its kith-run */
+    kith_time kill_at_us;                      /* KITH_NEVER, or when kith-run itself is killed */
+    struct pollset_item end_item, report_item; /* of the pidfd, if there is one, and of report_fd */
+    TREE_ENTRY(instance) by_id;
+};
+
+static inline int compare_instance(const struct instance *a, const struct instance *b)
+{
+    return ulid_compare(&a->id, &b->id);
+}
+
+TREE_HEAD(instance_tree, instance);
+TREE_FUNCTIONS(instance_tree, instance, by_id, compare_instance)
+
+struct procs {
+    zsock_t *pipe;
+    struct pollset set;
+    struct pollset_item jobs;
+    char *data, *run, *kith_run, *default_user;
+    uint64_t open_files, image_bytes;
+    struct instance_tree instances;
+    struct execs *execs; /* NULL: nobody has wanted one */
+    struct sizes *sizes; /* likewise */
+    struct discards discards;
+    kith_time sweep_us; /* when the retention of former instances is due */
+};
 
 /* ---- the config, and the actor's memory ---- */
 
@@ -75,14 +124,16 @@ void procs_free(struct procs *p)
     mem_free(p);
 }
 
-struct instance *procs_instance(struct procs *p, const struct ulid *id)
+/* NULL: it does not run. */
+static struct instance *procs_instance(struct procs *p, const struct ulid *id)
 {
     struct instance key = {.id = *id};
     return TREE_FIND(instance_tree, &p->instances, &key);
 }
 
-void procs_watch(struct procs *p, const struct ulid *id, const char *dir,
-                 const struct process *runner, int report_fd)
+/* Waits for its end and its reports. report_fd: -1 when it has told how it started. */
+static void procs_watch(struct procs *p, const struct ulid *id, const char *dir,
+                        const struct process *runner, int report_fd)
 {
     struct instance *i = mem_alloc(sizeof *i);
     *i = (struct instance){
@@ -126,6 +177,79 @@ static void tell_exited(struct procs *p, const struct ulid *id, const struct run
     r->event.exited = (struct event_exited){
         .instance = *id, .exit_status = e->status, .ran_out = e->ran_out, .lapsed = e->lapsed};
     mail_send(p->pipe, r);
+}
+
+/* ---- the directory of an instance ---- */
+
+/* What an instance is to find in its files by now may be what it has. */
+static void procs_renew_files(struct procs *p, const struct effect_files *e)
+{
+    struct instance *i = procs_instance(p, &e->instance);
+    struct arena mem = {0};
+    struct run_intent intent;
+    bool changed = false;
+    const char *why = NULL;
+    if (i != NULL && rundir_intent(i->dir, &intent, &mem)) {
+        struct procenv_directories directories = procenv_directories(&mem, p->data, &intent);
+        why = runfiles_put(i->dir, e->files, e->files_n, &directories, &changed, &mem);
+    }
+    if (why != NULL)
+        log_line(LOG_WARN_, "instance %s keeps its previous files: %s", ulid_text(&e->instance).s,
+                 why);
+    else if (changed)
+        process_signal(&i->runner, SIGRTMIN, RUNFILES_NEWS);
+    arena_deinit(&mem);
+}
+
+/* Writes the file `source`, unless it is up to date. True: it has changed. */
+static bool procs_put_source(const char *dir, const struct run_source *source)
+{
+    struct arena mem = {0};
+    struct buf out = {0};
+    run_source_encode(&out, source);
+    bool changed =
+        source->service.len > 0 && !bytes_equal(rundir_read(dir, "source", &mem), buf_bytes(&out));
+    if (changed && rundir_write(dir, "source", buf_bytes(&out), /* sync= */ false) != 0)
+        log_line(LOG_WARN_, "cannot write %s/source: %s", dir, strerror(errno));
+    buf_deinit(&out);
+    arena_deinit(&mem);
+    return changed;
+}
+
+static void procs_renew_source(struct procs *p, const struct effect_log_source *e)
+{
+    struct instance *i = procs_instance(p, &e->instance);
+    struct arena mem = {0};
+    struct run_intent intent;
+    if (i != NULL && procs_put_source(i->dir, &e->source) && rundir_intent(i->dir, &intent, &mem) &&
+        intent.log_files == 0)
+        process_signal(&i->runner, SIGRTMIN, RUNFILES_NEWS);
+    arena_deinit(&mem);
+}
+
+/* What it has written: in its data folder, and of a container in its own files. The id may also be a volume's. */
+static void procs_measure(struct procs *p, const struct effect_size *e)
+{
+    const struct ulid *id = &e->id;
+    /* The id of a data directory may be that of the first instance that had it. */
+    struct instance *i = e->directory.len ? NULL : procs_instance(p, id);
+    struct arena mem = {0};
+    struct run_intent intent;
+    if (p->sizes == NULL)
+        p->sizes = sizes_new(&p->set, p->pipe, p->kith_run);
+    if (i != NULL && rundir_intent(i->dir, &intent, &mem)) {
+        const char *box = arena_printf(&mem, "%s/%s/%s/upper", p->data,
+                                       ulid_is_zero(&intent.version) ? "boxes" : CONTAINER_WRITABLE,
+                                       ulid_text(id).s);
+        const char *directory = pool_layout_follow(arena_str(&mem, intent.data_dir), &mem);
+
+        sizes_ask(p->sizes, id, (const char *[]){directory, box, NULL});
+    } else {
+        const char *volume = storage_volume_path(&mem, p->data, id, e->directory);
+        if (volume && access(volume, F_OK) == 0)
+            sizes_ask(p->sizes, id, (const char *[]){pool_layout_follow(volume, &mem), NULL});
+    }
+    arena_deinit(&mem);
 }
 
 /* ---- start ---- */
@@ -515,4 +639,68 @@ static void actor(zsock_t *pipe, void *arg)
 zactor_t *procs_start(struct procs *p)
 {
     return zactor_new(actor, p);
+}
+
+/* ---- instances that exist at the start ---- */
+
+struct finding {
+    struct procs *procs;
+    struct arena *mem;
+    kith_time until_us;
+    struct procs_found found;
+    uint32_t cap;
+};
+
+static struct found_instance *add_found(struct finding *f)
+{
+    struct procs_found *all = &f->found;
+    if (all->count == f->cap) {
+        f->cap = 2 * f->cap + 16;
+        struct found_instance *more = arena_array(f->mem, f->cap, sizeof *more);
+        if (all->count > 0)
+            memcpy(more, all->items, all->count * sizeof *more);
+        all->items = more;
+    }
+    return &all->items[all->count++];
+}
+
+static void look_at(struct finding *f, const char *name)
+{
+    struct adopted a;
+    struct run_exit e;
+    char told[RUNDIR_PATH_MAX];
+    if (!shell_adopt(&a, f->procs->data, name, f->mem, f->until_us))
+        return;
+    struct found_instance *i = add_found(f);
+    *i = (struct found_instance){.instance = a.intent.instance, .running = a.running};
+    i->started_ms = a.state.started_ms;
+    i->ports = a.intent.ports;
+    i->ports_n = a.intent.ports_n;
+    i->exit_status = EXIT_UNKNOWN;
+    i->told = rundir_path(told, a.dir, "told", NULL) && access(told, F_OK) == 0;
+    if (i->running) {
+        i->pid = a.state.pid;
+        procs_watch(f->procs, &i->instance, a.dir, &a.runner, /* report_fd= */ -1);
+    } else if (rundir_exit(a.dir, &e)) {
+        i->exit_status = e.status;
+        i->ran_out = e.ran_out;
+        i->lapsed = e.lapsed;
+    } else {
+        confine_sweep("", name);
+    }
+}
+
+struct procs_found procs_find(struct procs *p, struct arena *mem)
+{
+    struct finding f = {.procs = p, .mem = mem};
+    f.until_us = clock_now_us() + PROCS_ADOPT_MS * KITH_MS;
+    struct dirent **names;
+    int count = scandir(p->run, &names, NULL, alphasort);
+    for (int i = 0; i < count; i++) {
+        look_at(&f, names[i]->d_name);
+        free(names[i]);
+    }
+    if (count >= 0)
+        free(names);
+    return f.found;
 }

@@ -1,6 +1,193 @@
-#include "gossip/detector/detect_internal.h"
+#include "gossip/detector/detect.h"
 
 #include "base/mem.h"
+#include "gossip/detector/detect_internal.h"
+#include "state/journal.h"
+
+/* ---- probes and verdicts ---- */
+
+/* How long an answer may take at least, over a connection that stands (probe_state_timeout() adds to it). */
+#define PATIENCE_LAN (1000 * KITH_MS)
+#define PATIENCE_WAN (4000 * KITH_MS)
+/* So many first answers tell how long one takes, and one that takes so much longer is missed. */
+#define MET_ENOUGH 3
+#define MET_TIMES  4
+/* So often it is looked at whether enough agree. */
+#define WEIGH_AGAIN (200 * KITH_MS)
+
+/* One answered for the first time. */
+static void detect_met(struct detect *d, kith_time took_us)
+{
+    d->met++;
+    d->met_us = took_us > d->met_us ? took_us : d->met_us;
+}
+
+/* One that has never answered may be far, or wait for a lost packet of its connection's beginning. Where that took all
+ * others so much less it would have answered by now. After a restart of all hosts those that are slower to start get
+ * their time. */
+static kith_time first_patience(const struct detect *d, const struct probe_state *w,
+                                kith_time floor_us)
+{
+    kith_time patience_us = probe_state_timeout(w, floor_us);
+    return w->base_us == 0 && !w->recalled && d->met >= MET_ENOUGH
+               ? kith_time_min(patience_us, floor_us + MET_TIMES * d->met_us)
+               : patience_us;
+}
+
+/*
+ * How long an answer of it may take now. When others miss it as well it is not for this peer's local health that it is
+ * late.
+ */
+static kith_time detect_timeout(const struct detect *d, const struct probe_state *w,
+                                kith_time now_us)
+{
+    kith_time floor_us = d->core->wan ? PATIENCE_WAN : PATIENCE_LAN;
+    kith_time patience_us = first_patience(d, w, floor_us);
+    return failure_quorum_doubts(w, now_us) >= DETECT_CONFIRMED
+               ? patience_us
+               : local_health_stretch(&d->local_health, patience_us);
+}
+
+/* Sends one probe and keeps nothing of it but the count; p->nonce and the times are filled in. */
+static void detect_send_probe(struct detect *d, struct turn *t, const struct ulid *id,
+                              enum addr_role role, struct probe *p)
+{
+    struct bytes uri = core_uri(d->core, id, role);
+    if (uri.len == 0)
+        return;
+    p->nonce = ++d->nonce;
+    p->about = *id;
+    p->sent_us = t->now_us;
+    struct buf payload = {0};
+    probe_encode(&payload, p);
+    post_send(t->post, t->out, uri, WIRE_PROBE, buf_bytes(&payload), /* correlation= */ 0);
+    buf_deinit(&payload);
+    d->core->counts.probes_sent++;
+    transports_asked(d->core->ways, t, id);
+}
+
+static void set(struct detect *d, const struct probe_state *w, int kind, kith_time at_us)
+{
+    timers_add(&d->timers, (struct timer){.at_us = at_us,
+                                          .kind = (uint32_t)kind,
+                                          .generation = w->generation,
+                                          .key = w->id});
+}
+
+void detect_arm(struct detect *d, struct probe_state *w, kith_time due_us)
+{
+    w->generation = ++d->generation;
+    set(d, w, TIMER_PROBE, due_us);
+}
+
+static void probe_by(struct detect *d, struct turn *t, struct probe_state *w, enum addr_role role)
+{
+    struct probe p = {.incarnation = w->incarnation, .suspected = w->missed};
+    if (role == ADDR_ROLE_PROBE)
+        coordinates_probe(d->core->atlas, t, &w->id, &p);
+    detect_send_probe(d, t, &w->id, role, &p);
+    w->nonces[w->probes++ % PROBE_STATE_NONCES] = d->nonce;
+    w->probed_us = t->now_us;
+    if (w->owed_us != 0)
+        return;
+    w->owed_us = t->now_us;
+    detect_arm(d, w, t->now_us + detect_timeout(d, w, t->now_us) / 2);
+}
+
+/* Asks it; what is owed already stays due when it was. What is owed already stays due when it was. */
+static void detect_probe(struct detect *d, struct turn *t, struct probe_state *w)
+{
+    probe_by(d, t, w, ADDR_ROLE_PROBE);
+}
+
+/* Do enough agree by now? */
+static void detect_consider(struct detect *d, struct turn *t, struct probe_state *w)
+{
+    if (w->deciding || local_health_in_grace(&d->local_health, t->now_us))
+        return;
+    kith_time wait_us = failure_quorum_weigh(&d->failure_quorum, t, w);
+    if (wait_us < 0)
+        return;
+    w->deciding = true;
+    set(d, w, TIMER_VERDICT, t->now_us + wait_us);
+}
+
+/* One more that is missed may be what others waited for: it observes them too. */
+static void consider_all(struct detect *d, struct turn *t)
+{
+    for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
+        if (w->missed)
+            detect_consider(d, t, w);
+    }
+}
+
+static void suspect(struct detect *d, struct turn *t, struct probe_state *w)
+{
+    struct ulid_text text;
+    w->missed = true;
+    d->core->counts.suspicions++;
+    d->suspects++;
+    journal_add(t->journal, t->wall_us / KITH_MS, "member-suspect",
+                core_name(d->core, &w->id, &text), "does not answer this host");
+    failure_quorum_tell(&d->failure_quorum, t, w, true);
+    probe_by(d, t, w, ADDR_ROLE_BULK);
+    consider_all(d, t);
+    set(d, w, TIMER_WEIGH, t->now_us + WEIGH_AGAIN);
+}
+
+/* It answered, or is not to be missed any more. */
+static void detect_calm(struct detect *d, struct probe_state *w)
+{
+    if (w->missed && d->suspects > 0)
+        d->suspects--;
+    probe_state_calm(w);
+}
+
+/*
+ * Timers. Half of its time is over: a lost packet may hold up this connection for seconds, so the other socket is tried
+ * before anything is said.
+ */
+static void detect_timed_out(struct detect *d, struct turn *t, struct probe_state *w)
+{
+    if (local_health_in_grace(&d->local_health, t->now_us)) {
+        w->owed_us = 0;
+        detect_probe(d, t, w);
+        return;
+    }
+    kith_time due_us = w->owed_us + detect_timeout(d, w, t->now_us);
+    if (!w->down && !w->missed && t->now_us < due_us) {
+        probe_by(d, t, w, ADDR_ROLE_BULK);
+        detect_arm(d, w, due_us);
+        return;
+    }
+    d->core->counts.probes_missed++;
+    if (!w->missed)
+        suspect(d, t, w);
+}
+
+void detect_hasten(struct detect *d, struct turn *t, struct probe_state *w)
+{
+    if (w->owed_us == 0 || w->missed)
+        return;
+    kith_time due_us = w->owed_us + detect_timeout(d, w, t->now_us) / 2;
+    detect_arm(d, w, due_us > t->now_us ? due_us : t->now_us);
+}
+
+static void detect_weigh(struct detect *d, struct turn *t, struct probe_state *w)
+{
+    detect_consider(d, t, w);
+    set(d, w, TIMER_WEIGH, t->now_us + WEIGH_AGAIN);
+}
+
+static void detect_verdict_due(struct detect *d, struct turn *t, struct probe_state *w)
+{
+    w->deciding = false;
+    if (!local_health_in_grace(&d->local_health, t->now_us) &&
+        failure_quorum_weigh(&d->failure_quorum, t, w) >= 0)
+        failure_quorum_rule(&d->failure_quorum, t, w);
+}
+
+/* ---- observed members and timers ---- */
 
 /* TCP repeats what is lost by itself, in order: another probe behind it would only wait for it. Still one
  * goes out now and then, for connections that broke without saying so. */
@@ -60,14 +247,15 @@ static bool is_settled(struct detect *d, const struct timer *timer)
 }
 
 /* Ten time-outs a second are set, and nearly all of them are not needed. */
-void detect_skip_settled(struct detect *d)
+static void detect_skip_settled(struct detect *d)
 {
     struct timer gone;
     while (timers_first(&d->timers) && is_settled(d, timers_first(&d->timers)))
         (void)timers_pop(&d->timers, KITH_NEVER, &gone);
 }
 
-void detect_seat(struct detect *d, struct probe_state *w, kith_time now_us)
+/* Who else observes it. */
+static void detect_seat(struct detect *d, struct probe_state *w, kith_time now_us)
 {
     struct ulid observers[RINGS_OBSERVERS];
     size_t n = rings_observers(d->rings, &w->id, observers);
@@ -325,4 +513,175 @@ uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id)
 bool detect_is_alone(const struct detect *d)
 {
     return failure_quorum_is_alone(&d->failure_quorum);
+}
+
+/* ---- received frames ---- */
+
+/* An answer so much later than it may be (half of the shortest round trip for jitter left out) was lost on
+ * the way, or its probe was: TCP repeats after 200 ms. */
+#define DELAY_OF_LOSS (150 * KITH_MS)
+/* A round trip beyond this is a clock's or a peer's fault. */
+#define ROUND_TRIP_MAX KITH_MIN
+
+/* Two who agreed with themselves and each other's silence since the last answer, and yet differ, miss
+ * something of each other. Where rows are under way digests differ too, but not twice the same. */
+static void compare_digests(struct detect *d, struct turn *t, struct probe_state *w, uint64_t there)
+{
+    uint64_t here = state_digest(t->state);
+    if (here != there && here == w->digest_here && there == w->digest_there) {
+        d->core->counts.repairs_asked++;
+        sync_with(d->core->sync, t, core_uri(d->core, &w->id, ADDR_ROLE_BULK));
+    }
+    w->digest_here = here;
+    w->digest_there = there;
+}
+
+static void name_reuse(struct detect *d, struct turn *t, const struct incoming *in,
+                       const struct ulid *former)
+{
+    struct ulid_text is = ulid_text(&in->who.id), was = ulid_text(former);
+    refusal_log_refuse(&d->core->refusal_log, t, REFUSAL_SENDER, in->from,
+                       "answers as %s at the address of %s: the address was reused", is.s, was.s);
+}
+
+/* Another answers where this member should be, or was until it died. */
+static void mistaken(struct detect *d, struct turn *t, const struct incoming *in, uint64_t nonce)
+{
+    for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
+        if (probe_state_nonce_is_recent(w, nonce))
+            name_reuse(d, t, in, &w->id);
+    }
+    if (nonce == d->tried_nonce && !ulid_equal(&d->tried, &in->who.id))
+        name_reuse(d, t, in, &d->tried);
+}
+
+static void answered(struct detect *d, struct turn *t, const struct incoming *in)
+{
+    struct probe_ack ack;
+    struct wire_error err;
+    if (probe_ack_decode(&ack, in->payload, /* mem= */ NULL, &err) != 0) {
+        refusal_log_refuse(&d->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+                           err.why);
+        return;
+    }
+    struct probe_state *w = probe_state_find(&d->watches, &in->who.id);
+    bool by_way = transports_answered(d->core->ways, t, in, &ack);
+    if (!w || (!by_way && !probe_state_nonce_is_recent(w, ack.nonce))) {
+        if (by_way)
+            return;
+        mistaken(d, t, in, ack.nonce);
+        return;
+    }
+    d->core->counts.probes_answered++;
+    state_saw_clock(t->state, &in->who.id, ack.wall_ms);
+    kith_time rtt_us = t->now_us - ack.sent_us;
+    if (rtt_us >= 0 && rtt_us < ROUND_TRIP_MAX) {
+        if (w->base_us == 0)
+            detect_met(d, rtt_us);
+        bool standing = ack.sent_us >= w->up_us;
+        probe_state_round_trip(w, rtt_us > 0 ? rtt_us : 1, standing);
+        if (standing)
+            coordinates_answered(d->core->atlas, t, &w->id, &ack, rtt_us > 0 ? rtt_us : 1);
+        core_measured(d->core, &w->id, rtt_us > 0 ? rtt_us : 1);
+        core_saw_delay(d->core, rtt_us > w->base_us + w->base_us / 2 + DELAY_OF_LOSS);
+    }
+    w->down = false;
+    if (w->told_us > 0) {
+        d->core->counts.suspicions_ended++;
+        failure_quorum_tell(&d->failure_quorum, t, w, false);
+    }
+    detect_calm(d, w);
+    detect_skip_settled(d);
+    compare_digests(d, t, w, ack.digest);
+}
+
+/* Another observer tells what it misses. One who does not observe it, as the rings are seen from here,
+ * looks too: views differ for a moment. */
+static void take_report(struct detect *d, struct turn *t, const struct incoming *in,
+                        const struct miss *m)
+{
+    const struct member *about = members_get(d->core->members, &m->about);
+    if (!d->entered || !about || about->state != MEMBER_STATE_ALIVE || !about->row)
+        return;
+    struct probe_state *w = probe_state_find(&d->watches, &m->about);
+    if (!w) {
+        w = probe_state_get(&d->watches, &m->about);
+        w->incarnation = about->incarnation;
+        detect_seat(d, w, t->now_us);
+    }
+    size_t before = failure_quorum_doubts(w, t->now_us);
+    failure_quorum_note(&d->failure_quorum, t, in, m, w);
+    if (before < DETECT_CONFIRMED && failure_quorum_doubts(w, t->now_us) >= DETECT_CONFIRMED)
+        detect_hasten(d, t, w);
+    if (m->missing && !w->subject) {
+        w->asked_us = t->now_us;
+        if (w->owed_us == 0)
+            detect_probe(d, t, w);
+    }
+    if (w->missed)
+        detect_consider(d, t, w);
+}
+
+static void reported(struct detect *d, struct turn *t, const struct incoming *in)
+{
+    struct miss m;
+    struct arena mem = {0};
+    struct wire_error err;
+    if (miss_decode(&m, in->payload, &mem, &err) != 0)
+        refusal_log_refuse(&d->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+                           err.why);
+    else
+        take_report(d, t, in, &m);
+    arena_deinit(&mem);
+}
+
+bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in)
+{
+    switch (in->envelope->kind) {
+    case WIRE_PROBE_ACK:
+        answered(d, t, in);
+        return true;
+    case WIRE_MISS:
+        reported(d, t, in);
+        return true;
+    default:
+        return false;
+    }
+}
+
+void detect_heard(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route)
+{
+    struct probe_state *w = probe_state_find(&d->watches, from);
+    d->core->heard_us = t->now_us;
+    if (w) {
+        w->heard_us = t->now_us;
+        w->recalled = false;
+        if (route != 0)
+            w->route = route;
+    }
+    if (failure_quorum_is_alone(&d->failure_quorum))
+        failure_quorum_hears(&d->failure_quorum, t);
+}
+
+static bool stands(const struct probe_state *w)
+{
+    return !w->missed && (w->subject || w->route != 0);
+}
+
+void detect_tell_some(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
+                      size_t some)
+{
+    size_t left = 0;
+    struct probe_state *w;
+    for (w = probe_state_first(&d->watches); w; w = probe_state_next(w))
+        left += stands(w);
+    /* Each with the chance that makes just `some` of them (Knuth's selection sampling). */
+    for (w = probe_state_first(&d->watches); w && some > 0; w = probe_state_next(w)) {
+        if (!stands(w))
+            continue;
+        if (rng_below(t->rng, left--) < some) {
+            failure_quorum_send(&d->failure_quorum, t, w, kind, payload);
+            some--;
+        }
+    }
 }
