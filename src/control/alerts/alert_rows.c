@@ -1,5 +1,6 @@
 #include "control/alerts/alert_rows.h"
 
+#include "base/ascii.h"
 #include "base/mem.h"
 
 #include <string.h>
@@ -13,14 +14,11 @@ bool alert_id_read(struct bytes text, uint64_t *ret)
     if (!text.len || text.len > DIGITS)
         return false;
     for (size_t i = 0; i < text.len; i++) {
-        unsigned ch = text.data[i] | 0x20u; /* in lower case */
+        int digit = ascii_hex_value(text.data[i]);
 
-        if (ch >= '0' && ch <= '9')
-            id = id << 4 | (ch - '0');
-        else if (ch >= 'a' && ch <= 'f')
-            id = id << 4 | (ch - 'a' + 10u);
-        else
+        if (digit < 0)
             return false;
+        id = id << 4 | (unsigned)digit;
     }
     *ret = id;
     return true;

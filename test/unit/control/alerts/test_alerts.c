@@ -744,6 +744,18 @@ static void test_two_rules_with_one_name_are_refused(void **state)
     world_free(w);
 }
 
+static void test_an_id_consists_of_hexadecimal_digits(void **state)
+{
+    uint64_t id = 0;
+
+    (void)state;
+    assert_true(alert_id_read(bytes_str("0aF9"), &id));
+    assert_int_equal(id, 0x0af9);
+    assert_false(alert_id_read(bytes_str("g"), &id));
+    assert_false(
+        alert_id_read(bytes_str("\x11"), &id)); /* it differs from '1' only in the bit of case */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -764,6 +776,7 @@ int main(void)
         cmocka_unit_test(test_an_alert_keeps_its_beginning_whoever_judges_it),
         cmocka_unit_test(test_an_own_alert_outlasts_a_restart_of_its_host),
         cmocka_unit_test(test_of_ten_thousand_in_a_cut_cluster_a_thousand_are_kept_and_told_once),
+        cmocka_unit_test(test_an_id_consists_of_hexadecimal_digits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
