@@ -166,7 +166,7 @@ static struct bytes take_digits(struct bytes *rest)
 {
     size_t len = 0;
 
-    while (len < rest->len && rest->data[len] >= '0' && rest->data[len] <= '9')
+    while (len < rest->len && ascii_is_digit(rest->data[len]))
         len++;
     return take(rest, len);
 }
@@ -186,14 +186,8 @@ static struct bytes take_text(struct bytes *rest)
 
 bool audit_line_read_number(uint64_t *ret, struct bytes text)
 {
-    struct bytes digits = take_digits(&text);
-
     *ret = 0;
-    if (text.len || !digits.len || digits.len > 18)
-        return false;
-    for (size_t i = 0; i < digits.len; i++)
-        *ret = 10 * *ret + (uint64_t)(digits.data[i] - '0');
-    return true;
+    return text.len <= 18 && ascii_read_number(text, UINT64_MAX, ret);
 }
 
 static bool read_hex(struct key32 *ret, struct bytes text)

@@ -1,6 +1,7 @@
 #include "auth/access_text.h"
 
 #include "auth/rolebook.h"
+#include "base/ascii.h"
 
 #include <string.h>
 
@@ -69,8 +70,7 @@ const char *access_check_role_name(struct bytes name)
     for (size_t i = 0; good && i < name.len; i++) {
         uint8_t c = name.data[i];
 
-        good = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               (i > 0 && (c == '-' || c == '_' || c == '.' || c == ':'));
+        good = ascii_is_alnum(c) || (i > 0 && (c == '-' || c == '_' || c == '.' || c == ':'));
     }
     if (!good)
         return "a role name must have at most 80 letters, digits and - _ . : and start with a "

@@ -31,6 +31,20 @@ bool ascii_read_number(struct bytes text, uint64_t max, uint64_t *ret)
     return true;
 }
 
+bool ascii_read_hex(struct bytes text, uint8_t *ret, size_t size)
+{
+    if (text.len != 2 * size)
+        return false;
+    for (size_t i = 0; i < size; i++) {
+        int high = ascii_hex_value(text.data[2 * i]), low = ascii_hex_value(text.data[2 * i + 1]);
+
+        if (high < 0 || low < 0)
+            return false;
+        ret[i] = (uint8_t)(high << 4 | low);
+    }
+    return true;
+}
+
 void ascii_print_hex(struct buf *out, struct bytes data)
 {
     static const uint8_t digits[] = "0123456789abcdef";

@@ -11,6 +11,16 @@ static inline bool ascii_is_digit(int c)
     return c >= '0' && c <= '9';
 }
 
+static inline bool ascii_is_lower_alnum(int c)
+{
+    return (c >= 'a' && c <= 'z') || ascii_is_digit(c);
+}
+
+static inline bool ascii_is_alnum(int c)
+{
+    return ascii_is_lower_alnum(c) || (c >= 'A' && c <= 'Z');
+}
+
 /* The value of a hexadecimal digit in lower case, or -1. */
 static inline int ascii_lower_hex_value(int c)
 {
@@ -28,6 +38,8 @@ bool ascii_take_number(struct bytes *text, uint64_t max, uint64_t *ret);
 /* The same for a text that is only the number. */
 bool ascii_read_number(struct bytes text, uint64_t max, uint64_t *ret);
 
+/* Reads exactly `size` bytes from two digits each, in either case. False: it is not that, and *ret is undefined. */
+bool ascii_read_hex(struct bytes text, uint8_t *ret, size_t size);
 /* Appends two lower-case digits for each byte. */
 void ascii_print_hex(struct buf *out, struct bytes data);
 

@@ -1,5 +1,6 @@
 #include "base/backup_target.h"
 
+#include "base/ascii.h"
 #include "base/buf.h"
 
 #include <string.h>
@@ -38,7 +39,7 @@ static bool is_word(struct bytes text, const char *others)
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i], lower = c | 0x20;
 
-        if (!(lower >= 'a' && lower <= 'z') && !(c >= '0' && c <= '9') &&
+        if (!(lower >= 'a' && lower <= 'z') && !ascii_is_digit(c) &&
             !contains(bytes_str(others), (char)c))
             return false;
     }
@@ -47,14 +48,9 @@ static bool is_word(struct bytes text, const char *others)
 
 static bool is_port(struct bytes text)
 {
-    uint32_t value = 0;
+    uint64_t port;
 
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9' || value > UINT16_MAX)
-            return false;
-        value = 10 * value + (uint32_t)(text.data[i] - '0');
-    }
-    return value >= 1 && value <= UINT16_MAX;
+    return ascii_read_number(text, UINT16_MAX, &port) && port > 0;
 }
 
 /* sftp:[USER@]HOST:PATH, or sftp://[USER@]HOST[:PORT]/PATH. */

@@ -92,12 +92,9 @@ bool ipaddr_is_range(struct bytes text)
     const uint8_t *slash = text.len ? memchr(text.data, '/', text.len) : NULL;
     size_t len = slash ? (size_t)(slash - text.data) : text.len;
     uint8_t address[V6_BYTES];
-    unsigned max_bits = parse(address, bytes_of(text.data, len)), bits = 0;
+    unsigned max_bits = parse(address, bytes_of(text.data, len));
+    uint64_t bits;
 
-    for (size_t i = len + 1; i < text.len; i++) {
-        if (!ascii_is_digit(text.data[i]) || bits > max_bits)
-            return false;
-        bits = 10 * bits + (unsigned)(text.data[i] - '0');
-    }
-    return max_bits && len + 1 != text.len && bits <= max_bits;
+    return max_bits &&
+           (!slash || ascii_read_number(bytes_of(slash + 1, text.len - len - 1), max_bits, &bits));
 }

@@ -1,5 +1,7 @@
 #include "base/name_syntax.h"
 
+#include "base/ascii.h"
+
 #define LABEL_MAX 63u
 
 /* ---- DNS labels and variables ---- */
@@ -8,7 +10,7 @@ bool label_ok(struct bytes name)
 {
     for (size_t k = 0; k < name.len; k++) {
         uint8_t ch = name.data[k];
-        bool alnum = (ch >= 'a' && ch <= 'z') || (ch >= '0' && ch <= '9');
+        bool alnum = ascii_is_lower_alnum(ch);
 
         if (!alnum && !(ch == '-' && k > 0 && k + 1 < name.len))
             return false;
@@ -22,7 +24,7 @@ bool label_is_variable(struct bytes name)
         uint8_t ch = name.data[k];
         bool letter = (ch >= 'a' && ch <= 'z') || (ch >= 'A' && ch <= 'Z') || ch == '_';
 
-        if (!letter && !(k && ch >= '0' && ch <= '9'))
+        if (!letter && !(k && ascii_is_digit(ch)))
             return false;
     }
     return name.len != 0;
@@ -60,15 +62,10 @@ bool relpath_ok(struct bytes path)
 
 #define HASH_LEN 8u
 
-static bool is_lower_or_digit(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
-}
-
 bool stack_name_ok(struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
-        if (!is_lower_or_digit(name.data[i]) &&
+        if (!ascii_is_lower_alnum(name.data[i]) &&
             (!i || (name.data[i] != '_' && name.data[i] != '-')))
             return false;
     }
@@ -85,7 +82,7 @@ struct bytes stack_full_name(struct arena *mem, struct bytes stack, struct bytes
         hash = (hash ^ (uint8_t)name[len]) * 16777619u;
         if (name[len] >= 'A' && name[len] <= 'Z')
             name[len] = (char)(name[len] - 'A' + 'a');
-        else if (!is_lower_or_digit((uint8_t)name[len]))
+        else if (!ascii_is_lower_alnum((uint8_t)name[len]))
             name[len] = '-';
     }
     if (len <= LABEL_MAX && name[len - 1] != '-')

@@ -1,5 +1,6 @@
 #include "calendar/cron.h"
 
+#include "base/ascii.h"
 #include "calendar/civil.h"
 
 #define EVERY_HOUR 0xffffffu
@@ -68,7 +69,7 @@ static bool take_value(struct bytes *rest, const struct field *f, uint32_t *ret)
             return true;
         }
     }
-    for (*ret = 0; n < rest->len && n < 3 && rest->data[n] >= '0' && rest->data[n] <= '9'; n++)
+    for (*ret = 0; n < rest->len && n < 3 && ascii_is_digit(rest->data[n]); n++)
         *ret = 10 * *ret + rest->data[n] - '0';
     *rest = bytes_of(rest->data + n, rest->len - n);
     return n > 0;

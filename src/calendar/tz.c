@@ -1,5 +1,6 @@
 #include "calendar/tz.h"
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "calendar/civil.h"
 #include "calendar/tz_rule.h"
@@ -26,8 +27,7 @@ bool tz_is_name(struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
         uint8_t c = name.data[i];
-        bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                      c == '_' || c == '-' || c == '+';
+        bool letter = ascii_is_alnum(c) || c == '_' || c == '-' || c == '+';
 
         if (!letter && !(c == '/' && i > 0 && i + 1 < name.len && name.data[i - 1] != '/'))
             return false;

@@ -1,5 +1,6 @@
 #include "calendar/tz_rule.h"
 
+#include "base/ascii.h"
 #include "calendar/civil.h"
 
 #define HOURS_MAX 167
@@ -26,7 +27,7 @@ static bool take(struct reader *r, char c)
 
 static bool is_digit(const struct reader *r)
 {
-    return r->rest.len && r->rest.data[0] >= '0' && r->rest.data[0] <= '9';
+    return r->rest.len && ascii_is_digit(r->rest.data[0]);
 }
 
 static uint32_t read_number(struct reader *r, uint32_t max)

@@ -1,6 +1,7 @@
 /* Kernel settings and privileges of a container. */
 #include "compose/translation.h"
 
+#include "base/ascii.h"
 #include "base/capabilities.h"
 #include "compose/scalars.h"
 #include "spec/service_file.h"
@@ -95,7 +96,7 @@ static double log_file_bytes(const char *text)
 {
     static const char prefixes[] = "kmgtp";
     char *unit = NULL;
-    double bytes = *text >= '0' && *text <= '9' ? strtod(text, &unit) : 0;
+    double bytes = ascii_is_digit(*text) ? strtod(text, &unit) : 0;
 
     if (!unit || !(bytes > 0))
         return 0;

@@ -1,6 +1,7 @@
 /* Networks, names and ports. */
 #include "compose/translation.h"
 
+#include "base/ascii.h"
 #include "compose/short_syntax.h"
 
 #include <stdlib.h>
@@ -128,7 +129,7 @@ static long remap(struct translation *t, uint32_t port)
             result = port ? port + number : 0;
         } else if (strcmp(rule, "auto") == 0 || strcmp(rule, "none") == 0) {
             result = *rule == 'a' ? 0 : UNPUBLISHED;
-        } else if (port && number == port && *end == '=' && end[1] >= '0' && end[1] <= '9') {
+        } else if (port && number == port && *end == '=' && ascii_is_digit(end[1])) {
             number = strtol(end + 1, &end, 10);
             t->remapped[i] |= !*end;
             return number;

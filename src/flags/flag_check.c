@@ -1,5 +1,6 @@
 #include "flags/flag_check.h"
 
+#include "base/ascii.h"
 #include "flags/flag_pack.h"
 
 bool flag_is_name(struct bytes text)
@@ -8,7 +9,7 @@ bool flag_is_name(struct bytes text)
         uint8_t c = text.data[i];
         bool letter = (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
 
-        if (!letter && !(c >= '0' && c <= '9') && c != '_' && (i == 0 || (c != '-' && c != '.')))
+        if (!letter && !ascii_is_digit(c) && c != '_' && (i == 0 || (c != '-' && c != '.')))
             return false;
     }
     return text.len > 0 && text.len <= FLAG_SPEC_NAME_MAX;

@@ -105,11 +105,6 @@ void session_holder_value(struct buf *out, const struct key32 *holder, struct by
     session_value(out, bytes_of(key.b, sizeof(key.b)), until_us);
 }
 
-static uint8_t digit(uint8_t c)
-{
-    return (uint8_t)(c <= '9' ? c - '0' : c - 'a' + 10);
-}
-
 bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us)
 {
     if (value.len <= HOLDER_LEN || value.data[HOLDER_LEN] != '-')
@@ -119,7 +114,5 @@ bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, k
     if (!session_holds(bytes_of(value.data + HOLDER_LEN + 1, value.len - HOLDER_LEN - 1),
                        bytes_of(key.b, sizeof(key.b)), now_us))
         return false;
-    for (size_t i = 0; i < sizeof(ret->b); i++) /* they are digits: this server wrote them */
-        ret->b[i] = (uint8_t)(digit(value.data[2 * i]) << 4 | digit(value.data[2 * i + 1]));
-    return true;
+    return ascii_read_hex(bytes_of(value.data, HOLDER_LEN), ret->b, sizeof(ret->b));
 }

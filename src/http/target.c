@@ -230,24 +230,12 @@ int target_duration(const struct target *t, const char *name, kith_time *ret)
 
 int read_number(struct bytes text, uint64_t *ret)
 {
-    uint64_t value = 0;
-
-    if (text.len == 0 || text.len > 20)
-        return TARGET_BAD;
-    for (size_t i = 0; i < text.len; i++) {
-        uint8_t digit = (uint8_t)(text.data[i] - '0');
-
-        if (digit > 9 || __builtin_mul_overflow(value, 10u, &value) ||
-            __builtin_add_overflow(value, digit, &value))
-            return TARGET_BAD;
-    }
-    *ret = value;
-    return 0;
+    return text.len <= 20 && ascii_read_number(text, UINT64_MAX, ret) ? 0 : TARGET_BAD;
 }
 
 static bool is_digit(struct bytes text, size_t at)
 {
-    return at < text.len && text.data[at] >= '0' && text.data[at] <= '9';
+    return at < text.len && ascii_is_digit(text.data[at]);
 }
 
 struct unit {

@@ -1,5 +1,6 @@
 #include "jsonschema/json_value.h"
 
+#include "base/ascii.h"
 #include "base/buf.h"
 #include "base/mem.h"
 
@@ -54,7 +55,7 @@ static struct decimal decimal_of(const json_t *number)
     char *at = text;
 
     for (; *at && *at != 'e'; at++) {
-        bool digit = *at >= '0' && *at <= '9';
+        bool digit = ascii_is_digit(*at);
 
         if (digit)
             ret.digits = ret.digits * 10 + (uint64_t)(*at - '0');

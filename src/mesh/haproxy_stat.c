@@ -1,5 +1,6 @@
 #include "mesh/haproxy_stat.h"
 
+#include "base/ascii.h"
 #include "mesh/steering.h"
 
 #include <string.h>
@@ -36,11 +37,9 @@ static struct bytes take_until(struct bytes *rest, char end)
 
 static uint64_t number_of(struct bytes text)
 {
-    uint64_t value = 0;
+    uint64_t value;
 
-    for (size_t i = 0; i < text.len && text.data[i] >= '0' && text.data[i] <= '9'; i++)
-        value = 10 * value + (uint64_t)(text.data[i] - '0');
-    return value;
+    return ascii_take_number(&text, UINT64_MAX, &value) ? value : 0;
 }
 
 static struct haproxy_stat read_row(const struct mesh_service *s, struct bytes line)

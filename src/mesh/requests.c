@@ -30,7 +30,7 @@ static bool read_number(struct bytes text, uint32_t *ret)
     uint64_t value = 0;
 
     for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9' || value > UINT32_MAX)
+        if (!ascii_is_digit(text.data[i]) || value > UINT32_MAX)
             return false;
         value = 10 * value + (uint64_t)(text.data[i] - '0');
     }
@@ -108,37 +108,21 @@ int request_read(struct request *ret, struct bytes line)
 
 #define TIME_DIGITS_MAX 16 /* microseconds until the year 2286 */
 
-static bool read_hex(struct bytes text, uint8_t *ret, size_t size)
-{
-    if (text.len != 2 * size)
-        return false;
-    for (size_t i = 0; i < size; i++) {
-        int high = ascii_hex_value(text.data[2 * i]), low = ascii_hex_value(text.data[2 * i + 1]);
-
-        if (high < 0 || low < 0)
-            return false;
-        ret[i] = (uint8_t)(high << 4 | low);
-    }
-    return true;
-}
-
 /* Empty if HAProxy had no value. */
 static struct bytes read_text(struct bytes hex, struct arena *mem)
 {
     uint8_t *text = arena_alloc(mem, hex.len / 2 + 1);
 
-    return bytes_of(text, read_hex(hex, text, hex.len / 2) ? hex.len / 2 : 0);
+    return bytes_of(text, ascii_read_hex(hex, text, hex.len / 2) ? hex.len / 2 : 0);
 }
 
 static bool read_time(struct bytes text, kith_time *ret)
 {
-    *ret = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9' || i == TIME_DIGITS_MAX)
-            return false;
-        *ret = 10 * *ret + (text.data[i] - '0');
-    }
-    return text.len > 0;
+    uint64_t us = 0;
+    bool ok = text.len <= TIME_DIGITS_MAX && ascii_read_number(text, INT64_MAX, &us);
+
+    *ret = (kith_time)us;
+    return ok;
 }
 
 /* TRACE:SPAN:PARENT:START:METHOD:SCHEME:HOST:PATH END, see haproxy_trace.c. */
@@ -149,13 +133,13 @@ int request_read_span(struct request_span *ret, const struct request *r, struct 
     struct bytes parent = next_part(&parts, ':'), start = next_part(&parts, ':');
 
     *ret = (struct request_span){0};
-    if (!read_hex(trace, ret->trace, sizeof(ret->trace)) ||
-        !read_hex(id, ret->id, sizeof(ret->id)) || !read_time(start, &ret->start_us) ||
+    if (!ascii_read_hex(trace, ret->trace, sizeof(ret->trace)) ||
+        !ascii_read_hex(id, ret->id, sizeof(ret->id)) || !read_time(start, &ret->start_us) ||
         !read_time(end, &ret->end_us))
         return REQUEST_BAD;
     if (ret->end_us < ret->start_us) /* the clock was set back */
         ret->end_us = ret->start_us;
-    ret->has_parent = read_hex(parent, ret->parent, sizeof(ret->parent));
+    ret->has_parent = ascii_read_hex(parent, ret->parent, sizeof(ret->parent));
     ret->method = read_text(next_part(&parts, ':'), mem);
     ret->scheme = read_text(next_part(&parts, ':'), mem);
     ret->host = read_text(next_part(&parts, ':'), mem);

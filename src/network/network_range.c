@@ -1,5 +1,7 @@
 #include "network/network_range.h"
 
+#include "base/ascii.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,7 +29,7 @@ static bool read_part(struct bytes text, size_t *at, uint32_t *ret)
     size_t from = *at;
 
     *ret = 0;
-    while (*at < text.len && *at - from < 3 && text.data[*at] >= '0' && text.data[*at] <= '9')
+    while (*at < text.len && *at - from < 3 && ascii_is_digit(text.data[*at]))
         *ret = *ret * 10 + (uint32_t)(text.data[(*at)++] - '0');
     return *at > from && *ret <= 255 && (*at - from == 1 || text.data[from] != '0');
 }

@@ -22,3 +22,8 @@ kith_time clock_wall_us(void)
 {
     return read_clock(CLOCK_REALTIME);
 }
+
+kith_time clock_thread_cpu_us(void)
+{
+    return read_clock(CLOCK_THREAD_CPUTIME_ID);
+}

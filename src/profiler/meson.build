@@ -16,9 +16,9 @@ kith_profiler = static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,
-    dependencies: [kith_wire_dep, kith_base_dep, libdw, jansson],
+    dependencies: [kith_os_dep, kith_wire_dep, kith_base_dep, libdw, jansson],
 )
 kith_profiler_dep = declare_dependency(
     link_with: kith_profiler,
-    dependencies: [kith_profiler_show_dep, kith_wire_dep, kith_base_dep, libdw],
+    dependencies: [kith_profiler_show_dep, kith_os_dep, kith_wire_dep, kith_base_dep, libdw],
 )

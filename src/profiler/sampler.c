@@ -1,6 +1,7 @@
 #include "profiler/sampler.h"
 
 #include "base/mem.h"
+#include "os/clock.h"
 #include "profiler/perf_ring.h"
 #include "profiler/profile_names.h"
 #include "profiler/stacks.h"
@@ -54,14 +55,6 @@ struct sampler {
     struct buf stack;
     struct snapshot snapshot;
 };
-
-static kith_time clock_us(clockid_t clock)
-{
-    struct timespec now;
-
-    clock_gettime(clock, &now);
-    return now.tv_sec * KITH_SEC + now.tv_nsec / 1000;
-}
 
 static void fold(struct sampler *s, struct thread *t, const struct snapshot *snapshot,
                  struct buf *ret)
@@ -147,7 +140,7 @@ static void wait_for_samples(struct sampler *s, kith_time until_us)
 {
     struct pollfd fds[SAMPLER_RINGS_MAX];
     struct thread *of[SAMPLER_RINGS_MAX];
-    kith_time us = until_us - clock_us(CLOCK_MONOTONIC);
+    kith_time us = until_us - clock_now_us();
     struct timespec time = {0};
     nfds_t n = 0;
 
@@ -329,7 +322,7 @@ static void note_sizes(struct sampler *s)
 /* Returns when the next one is due. */
 static kith_time look(struct sampler *s)
 {
-    kith_time began_us = clock_us(CLOCK_THREAD_CPUTIME_ID);
+    kith_time began_us = clock_thread_cpu_us();
     pid_t family = s->config->family, first = s->config->pid;
     struct buf pids = {0};
     struct process *known;
@@ -347,8 +340,7 @@ static kith_time look(struct sampler *s)
     drop_unseen(s);
     note_sizes(s);
     s->looked_us = s->now_us;
-    kith_time apart_us =
-        s->look > 1 ? LOOK_SHARE * (clock_us(CLOCK_THREAD_CPUTIME_ID) - began_us) : 0;
+    kith_time apart_us = s->look > 1 ? LOOK_SHARE * (clock_thread_cpu_us() - began_us) : 0;
 
     return s->now_us +
            (apart_us > SAMPLER_LOOK_US ? kith_time_min(apart_us, KITH_SEC) : SAMPLER_LOOK_US);
@@ -415,13 +407,12 @@ static json_t *notes_of(const struct sampler *s, bool ended)
 /* Returns how long it took. */
 static kith_time sample(struct sampler *s)
 {
-    kith_time began_us = s->now_us = clock_us(CLOCK_MONOTONIC),
-              end_us = began_us + s->config->for_us;
+    kith_time began_us = s->now_us = clock_now_us(), end_us = began_us + s->config->for_us;
     kith_time look_us = look(s), tick_us = began_us;
 
     while (s->processes && s->now_us < end_us) {
         wait_for_samples(s, kith_time_min(end_us, kith_time_min(look_us, tick_us)));
-        s->now_us = clock_us(CLOCK_MONOTONIC);
+        s->now_us = clock_now_us();
         if (s->now_us >= look_us || s->now_us >= end_us) {
             look_us = look(s);
             tick_us = kith_time_min(tick_us, s->now_us + TICK_US);

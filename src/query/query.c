@@ -1,5 +1,6 @@
 #include "query/query.h"
 
+#include "base/ascii.h"
 #include "base/buf.h"
 #include "regex/regex.h"
 
@@ -25,7 +26,7 @@ static bool value_of(const struct rendering *r, struct bytes what, struct bytes 
     else if (bytes_equal_str(what, "name.suffix"))
         *ret = bytes_of(r->name.data + r->prefix.len, r->name.len - r->prefix.len);
     else if (what.len == strlen("match(0)") && bytes_starts(what, bytes_str("match(")) &&
-             what.data[6] >= '0' && what.data[6] <= '9' && what.data[7] == ')')
+             ascii_is_digit(what.data[6]) && what.data[7] == ')')
         *ret =
             r->pattern ? regex_group(r->pattern, r->name, what.data[6] - '0') : (struct bytes){0};
     else

@@ -1,5 +1,6 @@
 #include "runtime/container.h"
 
+#include "base/ascii.h"
 #include "runtime/beneath.h"
 
 #include <fcntl.h>
@@ -24,7 +25,7 @@ static bool is_number(const char *text, unsigned *ret)
     unsigned long value = strtoul(text, &end, 10);
 
     *ret = (unsigned)value;
-    return text[0] >= '0' && text[0] <= '9' && !*end && value < UINT32_MAX;
+    return ascii_is_digit(text[0]) && !*end && value < UINT32_MAX;
 }
 
 /* By name or number. A number that has no name is a user without groups. */

@@ -1,5 +1,6 @@
 #include "sim/sim_leases.h"
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "control/catalog/voters.h"
 #include "control/host/launch.h"
@@ -64,9 +65,8 @@ static uint64_t fence_of(const struct effect_start *e)
 {
     uint64_t number = 0;
     for (uint32_t i = 0; i < e->env_n; i++) {
-        struct bytes value = e->env[i].value;
-        for (size_t k = 0; k < value.len && bytes_equal_str(e->env[i].key, LAUNCH_FENCE); k++)
-            number = 10 * number + (uint64_t)(value.data[k] - '0');
+        if (bytes_equal_str(e->env[i].key, LAUNCH_FENCE))
+            (void)ascii_read_number(e->env[i].value, UINT64_MAX, &number);
     }
     return number;
 }

@@ -1,5 +1,6 @@
 #include "spec/flag_text.h"
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "calendar/civil.h"
 #include "spec/units.h"
@@ -115,7 +116,7 @@ enum flag_kind flag_text_guess(const struct yaml_node *node)
     if (node->kind == YAML_MAP || node->kind == YAML_LIST)
         return FLAG_KIND_OBJECT;
     char *text = bytes_to_str(node->text);
-    bool padded = text[0] == '0' && text[1] >= '0' && text[1] <= '9'; /* such as a postal code */
+    bool padded = text[0] == '0' && ascii_is_digit(text[1]); /* such as a postal code */
     uint64_t bits;
     double real;
     enum flag_kind kind = !node->plain || padded           ? FLAG_KIND_STRING

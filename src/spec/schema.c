@@ -1,5 +1,6 @@
 #include "spec/schema.h"
 
+#include "base/ascii.h"
 #include "base/name_index.h"
 #include "base/nearest.h"
 #include "spec/units.h"
@@ -130,11 +131,6 @@ static void read_text(struct schema_context *c, const struct schema_key *key,
         *(struct bytes *)ret = node->text;
 }
 
-static bool is_letter_or_digit(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
-}
-
 bool schema_is_name(struct bytes text)
 {
     if (!text.len || text.len > 63)
@@ -142,7 +138,7 @@ bool schema_is_name(struct bytes text)
     for (size_t i = 0; i < text.len; i++) {
         bool inner = i > 0 && i + 1 < text.len;
 
-        if (!is_letter_or_digit(text.data[i]) && !(inner && text.data[i] == '-'))
+        if (!ascii_is_lower_alnum(text.data[i]) && !(inner && text.data[i] == '-'))
             return false;
     }
     return true;

@@ -1,12 +1,13 @@
 #include "spec/yaml_json.h"
 
+#include "base/ascii.h"
 #include "base/json_writer.h"
 
 static size_t digits(struct bytes text, size_t at)
 {
     size_t from = at;
 
-    while (at < text.len && text.data[at] >= '0' && text.data[at] <= '9')
+    while (at < text.len && ascii_is_digit(text.data[at]))
         at++;
     return at - from;
 }

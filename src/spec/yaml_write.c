@@ -1,5 +1,6 @@
 #include "spec/yaml_write.h"
 
+#include "base/ascii.h"
 #include "base/controls.h"
 
 /* Stands for itself, whatever reads it: letters, and nothing that other YAML readers take for something else. */
@@ -12,7 +13,7 @@ static bool is_plain(struct bytes text)
         uint8_t c = text.data[i];
         bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '/';
 
-        if (!letter && (i == 0 || !((c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.')))
+        if (!letter && (i == 0 || !(ascii_is_digit(c) || c == '-' || c == '_' || c == '.')))
             return false;
     }
     for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++) {

@@ -1,5 +1,6 @@
 #include "wire/config_rules.h"
 
+#include "base/ascii.h"
 #include "base/name_syntax.h"
 #include "base/subject.h"
 #include "wire/ingress_names.h"
@@ -27,8 +28,7 @@ static bool is_made_of(struct bytes text, const char *signs)
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
 
-        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') &&
-            !is_among(c, signs))
+        if (!ascii_is_alnum(c) && !is_among(c, signs))
             return false;
     }
     return text.len > 0;

@@ -1,5 +1,6 @@
 #include "wire/container_rules.h"
 
+#include "base/ascii.h"
 #include "base/capabilities.h"
 #include "base/name_syntax.h"
 #include "base/volume_names.h"
@@ -177,7 +178,7 @@ static bool is_cdi_name(struct bytes name)
 
     for (size_t i = 0; i < name.len; i++) {
         char c = (char)name.data[i];
-        bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+        bool plain = ascii_is_alnum(c);
 
         if (part_len && *separators && c == *separators) {
             separators++;

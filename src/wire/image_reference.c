@@ -1,5 +1,6 @@
 #include "wire/image_reference.h"
 
+#include "base/ascii.h"
 #include "base/volume_names.h"
 
 #include <string.h>
@@ -130,18 +131,13 @@ struct image_owner image_reference_owner_for(struct bytes stack, struct bytes se
     return (struct image_owner){service.len ? IMAGE_OWNER_SERVICE : IMAGE_OWNER_CLUSTER, service};
 }
 
-static bool is_alphanumeric(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
-
 static bool read_name(struct bytes name, bool *ret_tagged)
 {
     *ret_tagged = false;
     for (size_t i = 0; i < name.len; i++) {
         uint8_t c = name.data[i];
 
-        if (!is_alphanumeric(c) && (i == 0 || !c || !strchr("._-/:", c)))
+        if (!ascii_is_alnum(c) && (i == 0 || !c || !strchr("._-/:", c)))
             return false;
         *ret_tagged = c == ':' || (*ret_tagged && c != '/');
     }

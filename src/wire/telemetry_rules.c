@@ -1,5 +1,6 @@
 #include "wire/telemetry_rules.h"
 
+#include "base/ascii.h"
 #include "wire/config_rules.h"
 
 #include <string.h>
@@ -31,8 +32,7 @@ static size_t span(struct bytes text, const char *signs)
     for (; n < text.len; n++) {
         uint8_t c = text.data[n];
 
-        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') &&
-            !(c && strchr(signs, c)))
+        if (!ascii_is_alnum(c) && !(c && strchr(signs, c)))
             break;
     }
     return n;
@@ -42,7 +42,7 @@ static size_t span(struct bytes text, const char *signs)
 static bool take_authority(struct bytes *text, struct bytes *ret_host, uint16_t *ret_port)
 {
     bool brackets = skip_prefix(text, "[");
-    uint32_t port = 0;
+    uint64_t port;
 
     *ret_host = bytes_of(text->data, span(*text, brackets ? ":." : ".-_"));
     *text = after(*text, ret_host->len);
@@ -51,11 +51,10 @@ static bool take_authority(struct bytes *text, struct bytes *ret_host, uint16_t 
         return false;
     if (!skip_prefix(text, ":"))
         return true;
-    for (; text->len && text->data[0] >= '0' && text->data[0] <= '9' && port <= UINT16_MAX;
-         *text = after(*text, 1))
-        port = 10 * port + (uint32_t)(text->data[0] - '0');
+    if (!ascii_take_number(text, UINT16_MAX, &port))
+        return false;
     *ret_port = (uint16_t)port;
-    return port >= 1 && port <= UINT16_MAX;
+    return port > 0;
 }
 
 /* User information and queries are refused: they often hold credentials, and every viewer sees the URL. */
@@ -150,18 +149,9 @@ uint32_t telemetry_rules_sinks(const struct telemetry_settings *s)
 
 /* ---- headers ---- */
 
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
 bool telemetry_rules_header_value(struct bytes text, struct bytes *ret)
 {
-    while (text.len && is_blank(text.data[0]))
-        text = after(text, 1);
-    while (text.len && is_blank(text.data[text.len - 1]))
-        text.len--;
-    *ret = text;
+    *ret = text = ascii_trim(text, " \t\r\n");
     for (size_t i = 0; i < text.len; i++) {
         if ((text.data[i] < ' ' && text.data[i] != '\t') || text.data[i] == 0x7f)
             return false;

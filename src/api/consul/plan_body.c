@@ -1,5 +1,7 @@
 #include "api/consul/plan_body.h"
 
+#include "base/ascii.h"
+
 #include <string.h>
 
 static bool is_given(const json_t *value)
@@ -171,8 +173,7 @@ static int take_server_name(struct consul_reader *r, json_t *check, struct check
     for (size_t i = 0; i < plan->server_name.len; i++) {
         uint8_t c = plan->server_name.data[i];
 
-        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') &&
-            c != '-' && c != '.' && c != '_')
+        if (!ascii_is_alnum(c) && c != '-' && c != '.' && c != '_')
             return consul_refuse(r, "TLSServerName must be a host name, such as db.example.com");
     }
     return 0;

@@ -2,6 +2,7 @@
 
 #include "api/v1/metrics_data.h"
 #include "api/v1/metrics_json.h"
+#include "base/ascii.h"
 #include "os/clock.h"
 #include "wire/frame.h"
 
@@ -92,7 +93,7 @@ static void add_name(struct buf *out, struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
         uint8_t c = name.data[i];
-        bool fits = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+        bool fits = ascii_is_alnum(c);
 
         buf_byte(out, fits ? c : '_');
     }

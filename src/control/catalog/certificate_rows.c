@@ -1,5 +1,6 @@
 #include "control/catalog/certificate_rows.h"
 
+#include "base/ascii.h"
 #include "pki/keys.h"
 #include "state/hash.h"
 #include "wire/ingress_names.h"
@@ -107,7 +108,7 @@ static bool is_address(struct bytes name)
 {
     while (ingress_name_parent(name).len)
         name = ingress_name_parent(name);
-    return name.data[0] >= '0' && name.data[0] <= '9';
+    return ascii_is_digit(name.data[0]);
 }
 
 static bool is_private(struct bytes name)

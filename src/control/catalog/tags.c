@@ -1,5 +1,6 @@
 #include "control/catalog/tags.h"
 
+#include "base/ascii.h"
 #include "base/name_syntax.h"
 
 bool tags_are_said(const struct service_spec *spec)
@@ -67,7 +68,7 @@ int64_t tags_cost(const struct member *host)
 
         if (ch == '.' && decimals < 0 && text.len > 1) {
             decimals = 0;
-        } else if (ch < '0' || ch > '9' || ret > COST_MAX) {
+        } else if (!ascii_is_digit(ch) || ret > COST_MAX) {
             return INT64_MAX;
         } else if (decimals < DECIMALS) {
             ret = 10 * ret + (ch - '0');

@@ -1,5 +1,6 @@
 #include "control/commands/validate.h"
 
+#include "base/ascii.h"
 #include "base/name_syntax.h"
 #include "base/variables.h"
 #include "control/catalog/bus.h"
@@ -141,7 +142,7 @@ static bool vet_artifact(const struct service_spec *spec, struct validate_error 
     for (size_t k = 0; k < a->sha256.len; k++) {
         uint8_t ch = a->sha256.data[k];
 
-        good = good && ((ch >= '0' && ch <= '9') || (ch >= 'a' && ch <= 'f'));
+        good = good && ascii_lower_hex_value(ch) >= 0;
     }
     if (a->url.len && !good)
         return bad(

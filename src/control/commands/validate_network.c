@@ -1,5 +1,6 @@
 #include "control/commands/validate_network.h"
 
+#include "base/ascii.h"
 #include "base/default_ports.h"
 #include "base/ipaddr.h"
 #include "control/catalog/service_status.h"
@@ -86,8 +87,7 @@ static bool vet_words(const struct bytes *words, uint32_t n, const char *what, s
         for (size_t j = 0; j < words[k].len; j++) {
             uint8_t c = words[k].data[j];
 
-            good = good && ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                            (c >= '0' && c <= '9') || (c && strchr("-_.:", c)));
+            good = good && (ascii_is_alnum(c) || (c && strchr("-_.:", c)));
         }
         if (!good)
             return refuse(

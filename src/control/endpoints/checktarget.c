@@ -55,20 +55,17 @@ static bool is_host(struct bytes host, bool brackets)
 /* Behind the host: nothing, or a port. */
 static bool read_port(struct bytes text, uint16_t *ret)
 {
-    uint32_t port = 0;
+    uint64_t port;
 
     *ret = 0;
     if (!text.len)
         return true;
     if (text.data[0] != ':' || text.len < 2 || text.len > 6)
         return false;
-    for (size_t i = 1; i < text.len; i++) {
-        if (!ascii_is_digit(text.data[i]))
-            return false;
-        port = 10 * port + (uint32_t)(text.data[i] - '0');
-    }
+    if (!ascii_read_number(bytes_of(text.data + 1, text.len - 1), UINT16_MAX, &port))
+        return false;
     *ret = (uint16_t)port;
-    return port > 0 && port <= UINT16_MAX;
+    return port > 0;
 }
 
 static bool read_authority(struct checktarget *ret, struct bytes text)

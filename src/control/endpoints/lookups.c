@@ -1,5 +1,6 @@
 #include "control/endpoints/lookups.h"
 
+#include "base/ascii.h"
 #include "control/catalog/flag_rows.h"
 #include "control/catalog/service_status.h"
 #include "control/common/context.h"
@@ -144,7 +145,7 @@ static uint32_t weight_of(const struct registration_row *says)
     for (size_t i = 0; i < text.len; i++) {
         if (text.data[i] == ' ' && at == 0)
             at++;
-        else if (text.data[i] >= '0' && text.data[i] <= '9' && numbers[at] <= UINT16_MAX)
+        else if (ascii_is_digit(text.data[i]) && numbers[at] <= UINT16_MAX)
             numbers[at] = 10 * numbers[at] + (uint32_t)(text.data[i] - '0');
     }
     return !text.len ? LOOKUP_WEIGHT : numbers[says->health == ENDPOINT_HEALTH_WARNING];

@@ -1,12 +1,8 @@
 #include "control/federation/bridge_rows.h"
 
+#include "base/ascii.h"
 #include "control/common/context.h"
 #include "control/federation/imports.h"
-
-static bool is_letter_or_digit(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
-}
 
 bool bridge_name_ok(struct bytes name)
 {
@@ -15,7 +11,7 @@ bool bridge_name_ok(struct bytes name)
     for (size_t i = 0; i < name.len; i++) {
         bool inner = i > 0 && i + 1 < name.len;
 
-        if (!is_letter_or_digit(name.data[i]) && !(inner && name.data[i] == '-'))
+        if (!ascii_is_lower_alnum(name.data[i]) && !(inner && name.data[i] == '-'))
             return false;
     }
     return true;

@@ -1,5 +1,6 @@
 #include "control/federation/gateways.h"
 
+#include "base/ascii.h"
 #include "base/ipaddr.h"
 #include "state/hash.h"
 #include "wire/text.h"
@@ -62,17 +63,17 @@ uint32_t gateways_rank(const struct members *members, struct bytes bridge, const
 /* The number behind the last colon; 0: there is none. */
 static uint32_t port_of(struct bytes uri, size_t *ret_host_len)
 {
-    uint32_t port = 0;
+    uint64_t port;
     size_t i = uri.len;
 
-    while (i > 0 && uri.data[i - 1] >= '0' && uri.data[i - 1] <= '9')
+    while (i > 0 && ascii_is_digit(uri.data[i - 1]))
         i--;
     if (i == 0 || uri.data[i - 1] != ':' || uri.len - i > 5)
         return 0;
-    for (size_t k = i; k < uri.len; k++)
-        port = 10 * port + (uint32_t)(uri.data[k] - '0');
     *ret_host_len = i - 1;
-    return port <= UINT16_MAX ? port : 0;
+    return ascii_read_number(bytes_of(uri.data + i, uri.len - i), UINT16_MAX, &port)
+               ? (uint32_t)port
+               : 0;
 }
 
 uint32_t gateways_own(const struct members *members, const struct bytes **ret, struct arena *mem)

@@ -1,5 +1,7 @@
 #include "control/network/attachment.h"
 
+#include "base/ascii.h"
+
 #define HOSTNAME_LEN 12u
 
 struct network_attachment attachment_of(const struct service_spec *spec, struct arena *mem)
@@ -77,7 +79,7 @@ struct bytes attachment_name(struct bytes text, struct arena *mem)
         uint8_t c = text.data[k];
 
         lower[k] = c = c >= 'A' && c <= 'Z' ? (uint8_t)(c - 'A' + 'a') : c;
-        if (!(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9') && c != '-' && c != '_' && c != '.')
+        if (!ascii_is_lower_alnum(c) && c != '-' && c != '_' && c != '.')
             return (struct bytes){0};
     }
     return bytes_of(lower, text.len);

@@ -1,5 +1,6 @@
 #include "control/requests/graph_requests.h"
 
+#include "base/ascii.h"
 #include "control/catalog/edge_history.h"
 #include "control/catalog/edges.h"
 #include "control/catalog/service_status.h"
@@ -189,11 +190,8 @@ static bool find_version(const struct edge_history *h, struct bytes text, uint32
         *ret = (uint32_t)number;
         return number != 0;
     }
-    for (size_t k = 0; k < text.len; k++) {
-        number = 10 * number + (uint8_t)(text.data[k] - '0');
-        if (text.data[k] < '0' || text.data[k] > '9' || number > edge_history_newest(h))
-            return false;
-    }
+    if (!ascii_read_number(text, edge_history_newest(h), &number))
+        return false;
     *ret = (uint32_t)number;
     return true;
 }

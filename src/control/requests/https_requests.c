@@ -1,5 +1,6 @@
 #include "control/requests/https_requests.h"
 
+#include "base/ascii.h"
 #include "base/name_syntax.h"
 #include "control/common/reply.h"
 #include "control/https/certificate_status.h"
@@ -120,8 +121,7 @@ static size_t span(struct bytes text, const char *signs)
     for (; n < text.len; n++) {
         uint8_t c = text.data[n];
 
-        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') &&
-            !(c && strchr(signs, c)))
+        if (!ascii_is_alnum(c) && !(c && strchr(signs, c)))
             break;
     }
     return n;

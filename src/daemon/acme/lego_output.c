@@ -1,5 +1,6 @@
 #include "daemon/acme/lego_output.h"
 
+#include "base/ascii.h"
 #include "calendar/civil.h"
 #include "wire/text.h"
 
@@ -16,7 +17,7 @@ static bool matches(struct bytes text, const char *pattern)
     size_t n = strlen(pattern);
     for (size_t i = 0; i < n && n <= text.len; i++) {
         uint8_t c = text.data[i];
-        if (pattern[i] == '0' ? c < '0' || c > '9' : pattern[i] != '?' && c != (uint8_t)pattern[i])
+        if (pattern[i] == '0' ? !ascii_is_digit(c) : pattern[i] != '?' && c != (uint8_t)pattern[i])
             return false;
     }
     return n <= text.len;

@@ -1,4 +1,5 @@
 #include "daemon/telemetry/otlp_spans.h"
+#include "base/ascii.h"
 #include "mesh/requests.h"
 #include <string.h>
 
@@ -61,7 +62,7 @@ static void write_status(struct buf *out, const struct request *r, struct arena 
 static struct bytes without_port(struct bytes host)
 {
     size_t len = host.len;
-    while (len > 0 && host.data[len - 1] >= '0' && host.data[len - 1] <= '9')
+    while (len > 0 && ascii_is_digit(host.data[len - 1]))
         len--;
     return len > 0 && host.data[len - 1] == ':' ? bytes_of(host.data, len - 1) : host;
 }

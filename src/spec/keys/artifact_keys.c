@@ -1,5 +1,7 @@
 #include "spec/keys/artifact_keys.h"
 
+#include "base/ascii.h"
+
 #define SUM_DIGITS 64
 
 static bool has_host_or_path(struct bytes url, const char *scheme)
@@ -44,7 +46,7 @@ static void read_sum(struct schema_context *c, const struct schema_key *key,
     for (size_t i = 0; i < text.len && good; i++) {
         if (sum[i] >= 'A' && sum[i] <= 'F')
             sum[i] = (char)(sum[i] - 'A' + 'a');
-        good = (sum[i] >= '0' && sum[i] <= '9') || (sum[i] >= 'a' && sum[i] <= 'f');
+        good = ascii_lower_hex_value(sum[i]) >= 0;
     }
     if (good)
         *(struct bytes *)field = bytes_str(sum);

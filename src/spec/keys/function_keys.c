@@ -1,5 +1,6 @@
 #include "spec/keys/function_keys.h"
 
+#include "base/ascii.h"
 #include "base/controls.h"
 #include "base/subject.h"
 #include "jsonschema/schema_text.h"
@@ -29,7 +30,7 @@ static void read_version(struct schema_context *c, const struct schema_key *key,
 
         dots += dot;
         good = dot ? i && text.data[i - 1] != '.' && i + 1 < text.len && dots < 3
-                   : text.data[i] >= '0' && text.data[i] <= '9';
+                   : ascii_is_digit(text.data[i]);
     }
     if (!good)
         schema_refuse(

@@ -1,5 +1,6 @@
 #include "spec/keys/service_keys.h"
 
+#include "base/ascii.h"
 #include "spec/container_settings.h"
 #include "spec/keys/artifact_keys.h"
 #include "spec/keys/backup_keys.h"
@@ -115,7 +116,7 @@ static void read_user(struct schema_context *c, const struct schema_key *key,
         uint8_t letter = node->text.data[i];
 
         good =
-            (letter >= 'a' && letter <= 'z') || letter == '_' || (letter >= '0' && letter <= '9') ||
+            (letter >= 'a' && letter <= 'z') || letter == '_' || ascii_is_digit(letter) ||
             (i && (letter == '-' || letter == ':')); /* UID:GID, which only a container may have */
     }
     if (good)

@@ -68,6 +68,27 @@ static void hex_is_that_of_libsodium(void **state)
     buf_deinit(&out);
 }
 
+static void letters_are_those_of_libc(void **state)
+{
+    (void)state;
+    for (int c = -1; c < 256; c++) {
+        assert_int_equal(ascii_is_alnum(c), isalnum(c) != 0);
+        assert_int_equal(ascii_is_lower_alnum(c), islower(c) || isdigit(c));
+    }
+}
+
+static void hex_is_read_only_at_its_exact_length(void **state)
+{
+    uint8_t data[2];
+
+    (void)state;
+    assert_true(ascii_read_hex(bytes_str("0aF9"), data, sizeof(data)));
+    assert_memory_equal(data, "\x0a\xf9", sizeof(data));
+    assert_false(ascii_read_hex(bytes_str("0aF"), data, sizeof(data)));
+    assert_false(ascii_read_hex(bytes_str("0aF900"), data, sizeof(data)));
+    assert_false(ascii_read_hex(bytes_str("0aFg"), data, sizeof(data)));
+}
+
 static void only_the_given_blanks_are_trimmed(void **state)
 {
     (void)state;
@@ -82,6 +103,8 @@ int main(void)
         cmocka_unit_test(digits_are_those_of_libc),
         cmocka_unit_test(numbers_are_read_as_by_strtoull),
         cmocka_unit_test(hex_is_that_of_libsodium),
+        cmocka_unit_test(letters_are_those_of_libc),
+        cmocka_unit_test(hex_is_read_only_at_its_exact_length),
         cmocka_unit_test(only_the_given_blanks_are_trimmed),
     };
 
