@@ -9,8 +9,8 @@
  * current level drifts or jumps, as demand does, the other levels are assumed to follow: they give the shape of the
  * curve, and the current one gives its height.
  */
+#include "earn/allocation.h"
 #include "earn/cashbook.h"
-#include "earn/curve.h"
 
 struct level {
     int64_t units, measures, at_s;

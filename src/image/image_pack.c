@@ -3,7 +3,6 @@
 #include "base/mem.h"
 #include "base/volume_names.h"
 #include "image/image_compression.h"
-#include "image/image_zstd.h"
 
 #include <errno.h>
 #include <inttypes.h>

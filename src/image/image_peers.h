@@ -13,7 +13,9 @@
  * An image is asked for by its whole reference, never by a digest alone, and only its own blobs are sent. So a service
  * gets from another host just what that host has pulled under the same name.
  */
+#include "base/arena.h"
 #include "image/image_fetch.h"
+#include "wire/gen/image.h"
 
 /* Fills f->layout, after image_blobs_offer(), from the hosts that the catalog names. Returns as fetch_step(), or
  * FETCH_LATER if none of them has sent it all: then f->peer_error says what went wrong, if any was asked. */
@@ -21,5 +23,14 @@ int image_peers_fetch(struct fetch *f);
 
 /* Answers a receiver on these descriptors until it hangs up. Returns as fetch_step(). */
 int image_peers_send(struct fetch *f, int from, int to);
+
+/* ---- the catalog that the daemon keeps in the store (runtime/images.h): which hosts have which image ---- */
+
+/* Without the file the catalog is empty. False: the file cannot be read. What *ret points to lies in mem. */
+bool image_catalog_file_read(struct image_catalog *ret, const char *store, struct arena *mem);
+
+/* NULL: no service names it, or the daemon has not written that yet. In mem. */
+const struct image_entry *image_catalog_file_find(const char *store, struct bytes reference,
+                                                  struct arena *mem);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "image/image_inspect.h"
 #include "image/image_link.h"
-#include "image/image_login.h"
+#include "image/image_tool.h"
 #include "os/clock.h"
 #include "runtime/images.h"
 #include "runtime/rundir.h"

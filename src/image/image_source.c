@@ -2,7 +2,6 @@
 
 #include "base/ipaddr.h"
 #include "image/image_accept.h"
-#include "image/image_catalog_file.h"
 #include "image/image_inspect.h"
 #include "image/image_peers.h"
 #include "wire/image_reference.h"

@@ -1,8 +1,8 @@
 #include "image/image_sweep.h"
 
 #include "image/image_blobs.h"
-#include "image/image_catalog_file.h"
 #include "image/image_layers.h"
+#include "image/image_peers.h"
 #include "runtime/rundir.h"
 
 #include <dirent.h>

@@ -4,6 +4,7 @@
  * Runs a program that fills a directory, such as skopeo or umoci, to completion, and monitors how much it writes. The
  * program is killed if its caller exits.
  */
+#include "base/arena.h"
 #include "base/time.h"
 
 #include <stdbool.h>
@@ -41,5 +42,9 @@ enum tool_end tool_run(struct tool *t);
 
 /* Whether the disk of a directory keeps its reserve if this much is added. */
 bool tool_has_room(const char *directory, uint64_t bytes);
+
+/* Gives registry logins (wire/registry_login.h) to every skopeo that this process starts, in a file in memory.
+ * Values that are not logins are left out, and the registry then refuses the request. False with errno. */
+bool image_login_use(const struct bytes *logins, uint32_t n);
 
 #endif

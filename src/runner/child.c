@@ -4,7 +4,7 @@
 #include "os/spawn.h"
 #include "runner/fetch.h"
 #include "runner/handover.h"
-#include "runner/user.h"
+#include "runner/tool.h"
 #include "runtime/rundir.h"
 #include "runtime/storage_layout.h"
 #include <errno.h>

@@ -1,6 +1,7 @@
 /* The end of a lane that fills a copy, of a stream or of a realm's queue (replicator.h). */
 #include "base/mem.h"
 #include "bus/replicator/replicator_internal.h"
+#include "bus/wire/nats_frame.h"
 #include "wire/text.h"
 
 #define SEQUENCE "Kith-Sequence" /* of the original; the last one of the headers that are added */

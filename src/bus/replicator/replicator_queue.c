@@ -1,6 +1,7 @@
 /* The end of a lane that fills a queue, and how other clusters learn that they may send to one (replicator.h). */
 #include "base/subject.h"
 #include "bus/replicator/replicator_internal.h"
+#include "bus/wire/nats_frame.h"
 #include "state/hash.h"
 #include "wire/text.h"
 

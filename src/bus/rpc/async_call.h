@@ -7,10 +7,27 @@
  * other workers that is assumed as long as they respond to the caller's other calls.
  *
  * A call that may have run is retried only if its function may be repeated, with at most five attempts in total. If its
- * workers send heartbeats, it is retried when call_watch.h considers it lost. Otherwise it is retried once, after its
+ * workers send heartbeats, it is retried when its call_watch considers it lost. Otherwise it is retried once, after its
  * timeout, since duplicates of queued calls would add load to a service that is already behind.
  */
-#include "bus/rpc/call_watch.h"
+#include "base/time.h"
+
+#include <stdbool.h>
+
+/*
+ * Decides when a call in flight is lost. Kith's own workers send a heartbeat for each call as soon as they receive it,
+ * and then every second. Other clients of the bus send none. The caller decides how to handle a loss.
+ */
+struct call_watch { /* zeroed before the call is sent for the first time */
+    kith_time lost_us;
+    kith_time patience_us; /* for the first sign */
+};
+
+/* Nobody may take it up, since servers also hand requests to a host that has fallen silent; or who does gives no signs,
+ * and is slow. So one that may be repeated is lost after 3 s, then after 6 s, and so on; another one never. */
+void call_watch_sent(struct call_watch *w, bool may_repeat, kith_time now_us);
+void call_watch_heard(struct call_watch *w, kith_time now_us); /* lost after 3 s without a sign */
+void call_watch_early(struct call_watch *w, kith_time now_us); /* it is due again in a moment */
 
 struct call_traits {
     bool may_repeat;  /* pure or idempotent */

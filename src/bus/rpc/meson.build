@@ -3,7 +3,6 @@ kith_bus_rpc_sources = files(
     'async_call.c',
     'call_cache.c',
     'call_graph.c',
-    'call_watch.c',
     'function_book.c',
 )
 kith_bus_rpc_deps = [

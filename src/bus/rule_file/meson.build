@@ -2,7 +2,7 @@
 kith_bus_rule_file_deps = [kith_base_dep, kith_bus_rules_dep, kith_spec_dep]
 kith_bus_rule_file = static_library(
     'kith_bus_rule_file',
-    files('rule_file.c', 'rule_subject.c'),
+    files('rule_file.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,

@@ -2,7 +2,6 @@
 
 #include "base/subject.h"
 #include "base/time.h"
-#include "bus/rule_file/rule_subject.h"
 #include "spec/schema.h"
 #include "spec/units.h"
 
@@ -21,6 +20,26 @@ static void read_ms(struct schema_context *c, const struct schema_key *key,
     plain.min = KITH_MS;
     schema_read_value(c, &plain, node, &us);
     *(int64_t *)field = us / KITH_MS;
+}
+
+/* A subject that a rule sends to: words separated by dots, each of which may be {a field}. */
+static bool rule_subject_ok(struct bytes text)
+{
+    uint8_t plain[256];
+    size_t n = 0;
+
+    for (size_t i = 0; i < text.len && n < sizeof(plain); i++) {
+        if (text.data[i] == '{') {
+            while (i < text.len && text.data[i] != '}')
+                i++;
+            plain[n++] = 'x';
+        } else {
+            if (text.data[i] == '*' || text.data[i] == '>')
+                return false;
+            plain[n++] = text.data[i];
+        }
+    }
+    return n < sizeof(plain) && subject_ok(bytes_of(plain, n));
 }
 
 static void read_subject(struct schema_context *c, const struct schema_key *key,

@@ -1,7 +1,6 @@
 #ifndef KITH_BUS_NAMES_H
 #define KITH_BUS_NAMES_H
 /* The streams, subjects and headers that Kith reserves on the message bus. */
-#include "base/buf.h"
 
 #define BUS_WORKERS "workers"
 #define BUS_DEAD    "DEAD" /* the stream of dead letters: dead.STREAM.CONSUMER.SUBJECT */
@@ -16,8 +15,5 @@
 
 /* Behind QUEUE@CLUSTER: the copy of a queue that this cluster stands by for. */
 #define BUS_STANDBY "_standby"
-
-/* Appends the application's header lines: without those of the servers, of dead letters and of delays. */
-void bus_headers_copy(struct buf *out, struct bytes lines);
 
 #endif

@@ -1,7 +1,7 @@
 # The frames of the NATS protocol, and the names that Kith reserves on the bus. Pure.
 kith_bus_wire = static_library(
     'kith_bus_wire',
-    files('bus_names.c', 'nats_frame.c'),
+    files('nats_frame.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: pure_args,

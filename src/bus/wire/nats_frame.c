@@ -218,3 +218,17 @@ bool nats_frame_refuses_publish(const struct nats_frame *f)
     }
     return false;
 }
+
+void bus_headers_copy(struct buf *out, struct bytes lines)
+{
+    while (lines.len) {
+        const uint8_t *end = memchr(lines.data, '\n', lines.len);
+        size_t len = end ? (size_t)(end - lines.data) + 1 : lines.len;
+        struct bytes line = bytes_of(lines.data, len);
+
+        if (end && !bytes_starts(line, bytes_str("Nats-")) &&
+            !bytes_starts(line, bytes_str("Dead-")) && !bytes_starts(line, bytes_str("Later-")))
+            buf_append(out, line.data, line.len);
+        lines = bytes_of(lines.data + len, lines.len - len);
+    }
+}

@@ -4,7 +4,7 @@
  * Parses what a NATS server sends to a client. The protocol consists of lines of words, some of which are followed by a
  * payload (docs.nats.io, "Client protocol"). Declared sizes are bounded, so that a wrong size costs no memory.
  */
-#include "base/bytes.h"
+#include "base/buf.h"
 
 #define NATS_LINE_MAX 65536u      /* INFO grows with the number of servers */
 #define NATS_BODY_MAX (64u << 20) /* payload and headers: what max_payload may be at most */
@@ -53,5 +53,8 @@ struct nats_delivery {
 bool nats_delivery_read(struct nats_delivery *ret, struct bytes reply);
 /* Of an error: a message was not let through, which leaves the connection as it is. */
 bool nats_frame_refuses_publish(const struct nats_frame *f);
+
+/* Appends the application's header lines: without those of the servers, of dead letters and of delays. */
+void bus_headers_copy(struct buf *out, struct bytes lines);
 
 #endif

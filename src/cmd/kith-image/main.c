@@ -9,7 +9,7 @@
  *     kith-image cdi NAME...                     prints what CDI devices add to a container
  *     kith-image get URL FILE                    is run by the former for an artifact
  *     kith-image unzstd FROM TO                  is run by the former for a zstd layer
- *     kith-image sweep STORE LOGS                removes all that nothing runs, see runner/clean.h
+ *     kith-image sweep STORE LOGS                removes all that nothing runs, see runner/disk_space.h
  *     kith-image seccomp STORE CAPABILITIES      writes the seccomp filter for this set, given in hexadecimal
  *
  * kith-run calls it. It reports its progress on stdout, line by line. After a failure the last line has the reason. The
@@ -19,11 +19,11 @@
 #include "image/image_accept.h"
 #include "image/image_artifact.h"
 #include "image/image_cdi.h"
-#include "image/image_login.h"
+#include "image/image_compression.h"
 #include "image/image_resolve.h"
 #include "image/image_store.h"
 #include "image/image_sweep.h"
-#include "image/image_zstd.h"
+#include "image/image_tool.h"
 #include "runtime/images.h"
 
 #include <fcntl.h>

@@ -6,8 +6,8 @@
  *     kith-run join INSTANCE check ...      the same in the cgroup of a confined instance
  *     kith-run connect PID ADDRESS PORT     carries a connection of `kith forward`, see runner/connect.h
  *     kith-run call BOX PROGRAM...          runs a program in a container, see runner/call.h
- *     kith-run measure DIR...               prints the sizes of directories, see runner/measure.h
- *     kith-run clean DATA                   makes room on a full disk, see runner/clean.h
+ *     kith-run measure DIR...               prints the sizes of directories, see runner/disk_space.h
+ *     kith-run clean DATA                   makes room on a full disk, see runner/disk_space.h
  *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see runner/probe.h
  *     kith-run rsh HOST COMMAND...          is rsync's remote shell, see runner/rsh.h
  *     kith-run address ADDRESS ...          holds a floating address, see runner/floating.h
@@ -15,11 +15,10 @@
  */
 #include "runner/call.h"
 #include "runner/check.h"
-#include "runner/clean.h"
 #include "runner/connect.h"
+#include "runner/disk_space.h"
 #include "runner/fetch.h"
 #include "runner/floating.h"
-#include "runner/measure.h"
 #include "runner/probe.h"
 #include "runner/rsh.h"
 #include "runner/supervisor.h"

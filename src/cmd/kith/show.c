@@ -188,3 +188,8 @@ int kith_exposure(struct kith *k)
 {
     return ask_and_show(k, WIRE_GET_WHAT_IF, &(struct get_what_if){0}, WIRE_WHY, VIEW_ONE);
 }
+
+int kith_ports(struct kith *k)
+{
+    return ask_and_show(k, WIRE_GET_PORTS, &(struct get_ports){0}, WIRE_PORT_LIST, VIEW_LIST);
+}

@@ -10,7 +10,7 @@
  *
  * It also runs the remediation steps that are local to a host, each as a separate program:
  *
- *     clean   kith-run clean DATA, see runner/clean.h. The first line of its standard error is the step's result
+ *     clean   kith-run clean DATA, see runner/disk_space.h. The first line of its standard error is the step's result
  *     hook    HOOK FLOW SUBJECT, if the daemon has a hook. Exit status 0 is success, and its output is only logged
  *
  * Takes jobs (actor_message.h): EFFECT_NOTIFY, EFFECT_REMEDIATE. Sends reports: EVENT_NOTIFIED or EVENT_REMEDIATED, one

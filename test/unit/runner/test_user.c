@@ -1,7 +1,7 @@
 /* kith-run, which has no NSS, is told who a user is. */
 #include "test.h"
 
-#include "runner/user.h"
+#include "runner/tool.h"
 #include <grp.h>
 #include <pwd.h>
 

@@ -5,7 +5,7 @@
  * that is lost is sent again only if its function is pure or idempotent. Rules share what needs no `struct caller`.
  */
 #include "bus/nats/bus_link.h"
-#include "bus/rpc/call_watch.h"
+#include "bus/rpc/async_call.h"
 #include "bus/rpc/function_book.h"
 
 #define CALLER_GONE "the instance that handled it is gone; the call may have completed"

@@ -2,7 +2,6 @@
 #include "admin/log_feed.h"
 #include "admin/volume_changes.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/compose.h"
 #include "cmd/kith/deploy/deploy_clone.h"
 #include "cmd/kith/deploy/docker_volumes.h"
 #include "cmd/kith/deploy/stacks.h"

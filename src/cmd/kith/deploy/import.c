@@ -1,5 +1,5 @@
 /* `kith import compose`: a Compose file as a service file. */
-#include "cmd/kith/deploy/compose.h"
+#include "cmd/kith/deploy/stacks.h"
 #include "compose/deployment.h"
 #include "compose/flat.h"
 #include "compose/unseal.h"

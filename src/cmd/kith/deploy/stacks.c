@@ -1,18 +1,35 @@
-/* `kith stacks`, `kith ps` and `kith down`. */
 #include "cmd/kith/deploy/stacks.h"
 
 #include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/compose.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/terminal.h"
+#include "compose/deployment.h"
 #include "compose/origin.h"
 #include "connection/suggest.h"
-#include "connection/wait.h"
 #include "view/stack_fields.h"
 #include "view/view_table.h"
 
-#define DOWN_TIMEOUT_MS     300000
-#define MAJORITY_TIMEOUT_MS 30000
+static struct compose_list list_flag(const struct kith *k, enum flag_id id)
+{
+    return (struct compose_list){k->args.list[id], k->args.list_n[id]};
+}
+
+struct compose_options compose_options_of(const struct kith *k, struct arena *mem)
+{
+    struct compose_options options = local_project_options(mem);
+
+    options.paths = list_flag(k, FLAG_COMPOSE_FILE);
+    options.env_files = list_flag(k, FLAG_ENV_FILE);
+    options.profiles = list_flag(k, FLAG_PROFILE);
+    options.name = k->args.text[FLAG_STACK];
+    return options;
+}
+
+struct translate_options compose_translate_options_of(const struct kith *k)
+{
+    return (struct translate_options){.ignore = list_flag(k, FLAG_IGNORE),
+                                      .publish = list_flag(k, FLAG_PUBLISH)};
+}
 
 struct stack_choice stacks_choose(const struct kith *k, struct arena *mem)
 {
@@ -79,93 +96,4 @@ void stacks_show_services(struct kith *k, const struct stack_info *stack)
     for (uint32_t i = 0; i < stack->services_n; i++)
         json_array_append_new(all, columns_object(&stack_service_columns, &stack->services[i]));
     object_show(k, all);
-}
-
-int kith_stacks(struct kith *k)
-{
-    return ask_and_show(k, WIRE_GET_STACKS, &(struct get_stacks){0}, WIRE_STACK_LIST, VIEW_LIST);
-}
-
-int kith_ps(struct kith *k)
-{
-    int status;
-    const struct stack_info *stack = stacks_require(k, kith_word(k, 0), &status);
-
-    if (!stack)
-        return status;
-    stacks_show_services(k, stack);
-    return kith_print(k);
-}
-
-static int remove_stack(struct kith *k, struct bytes name, bool volumes)
-{
-    struct remove_stack request = {.id = ask_fresh_id(), .stack = name, .volumes = volumes};
-
-    return ask_and_show(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, VIEW_ONE);
-}
-
-static int remove_volumes(struct kith *k, struct bytes stack)
-{
-    struct change_volume request = {
-        .id = ask_fresh_id(), .action = VOLUME_ACTION_REMOVE, .stack = stack};
-    int status;
-
-    (void)ask_long(k, WIRE_CHANGE_VOLUME, &request, WIRE_DONE, MAJORITY_TIMEOUT_MS, &status);
-    return status;
-}
-
-/* Names each volume that is kept or deleted. */
-static int settle_volumes(struct kith *k, const struct stack_info *stack)
-{
-    bool removes = args_has(&k->args, FLAG_VOLUMES);
-    int status;
-    const struct volume_list *list =
-        ask(k, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = stack->name}, WIRE_VOLUME_LIST,
-            &status);
-
-    if (!list)
-        return status;
-    if (removes && (stack->volumes_n || list->volumes_n))
-        status = remove_volumes(k, stack->name);
-    for (uint32_t i = 0; status == KITH_DONE && i < list->volumes_n; i++) {
-        const struct volume_info *v = &list->volumes[i];
-
-        if (v->state != VOLUME_STATE_REMOVING)
-            kith_tell("%s the volume " BYTES_FMT " on " BYTES_FMT, removes ? "deleting" : "keeping",
-                      BYTES_ARG(v->name), BYTES_ARG(v->host));
-    }
-    return status;
-}
-
-/* Data are removed only after everything that writes to them has stopped. */
-static int take_down(struct kith *k, const struct stack_info *stack, struct arena *mem)
-{
-    struct bytes *names = arena_array(mem, stack->services_n, sizeof(*names));
-    struct wait wait = {.names = names, .names_n = stack->services_n, .removed = true};
-    struct remove_stack request = {.id = ask_fresh_id(), .stack = stack->name};
-    int status = KITH_DONE;
-
-    for (uint32_t i = 0; i < stack->services_n; i++)
-        names[i] = stack->services[i].service;
-    if (stack->services_n && ask(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, &status))
-        status = wait_for_services(&k->conn, &wait,
-                                   ask_now() + ask_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
-    if (status == KITH_DONE)
-        status = settle_volumes(k, stack);
-    return status ? status : remove_stack(k, stack->name, args_has(&k->args, FLAG_VOLUMES));
-}
-
-int kith_down(struct kith *k)
-{
-    struct arena mem = {0}; /* waiting resets k->mem */
-    struct stack_info copy;
-    int status = wait_refuse_converged(k);
-    const struct stack_info *stack = status ? NULL : stacks_require(k, kith_word(k, 0), &status);
-
-    if (!stack)
-        return status;
-    wire_copy(&mem, &stack_info_struct, &copy, stack);
-    status = take_down(k, &copy, &mem);
-    arena_deinit(&mem);
-    return status;
 }

@@ -1,7 +1,17 @@
 #ifndef KITH_CMD_KITH_STACKS_H
 #define KITH_CMD_KITH_STACKS_H
-/* Which stack a command is about, and the subcommands for stacks. */
+/* Which Compose project and which stack a command is about, by -f, -p, --env-file and --profile. */
 #include "cmd/kith/kith.h"
+#include "deploy/local_project.h"
+
+#define COMPOSE_FLAGS                                                                              \
+    (FLAG_BIT(FLAG_COMPOSE_FILE) | FLAG_BIT(FLAG_STACK) | FLAG_BIT(FLAG_ENV_FILE) |                \
+     FLAG_BIT(FLAG_PROFILE))
+
+/* With this process's files, environment and working directory. */
+struct compose_options compose_options_of(const struct kith *k, struct arena *mem);
+/* By --ignore and --publish. */
+struct translate_options compose_translate_options_of(const struct kith *k);
 
 struct stack_choice {
     const char *name;   /* NULL: the command names no stack */
@@ -19,9 +29,6 @@ const struct stack_info *stacks_require(struct kith *k, const char *name, int *r
 /* Appends the table, or array, of a stack's services to k->out. */
 void stacks_show_services(struct kith *k, const struct stack_info *stack);
 
-int kith_stacks(struct kith *k);
-int kith_ps(struct kith *k);
-int kith_down(struct kith *k);
 int kith_deploy(struct kith *k);
 int kith_push(struct kith *k);
 

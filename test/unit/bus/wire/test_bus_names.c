@@ -1,5 +1,6 @@
 #include "bus/wire/bus_names.h"
 
+#include "bus/wire/nats_frame.h"
 #include "test.h"
 
 static void only_complete_application_headers_are_copied(void **state)
