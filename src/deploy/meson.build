@@ -6,6 +6,7 @@ kith_deploy = static_library(
         'deploy_images.c',
         'deploy_wait.c',
         'digests.c',
+        'docker_volumes.c',
         'local_program.c',
         'local_project.c',
         'one_off.c',

@@ -1,4 +1,5 @@
 /* `kith backups` and `kith restore`. */
+#include "base/ascii.h"
 #include "base/backup_target.h"
 #include "cmd/kith/access/secrets.h"
 #include "cmd/kith/ask.h"
@@ -10,12 +11,12 @@
 #include "control/requests/backup_requests.h"
 #include "os/file.h"
 #include "spec/units.h"
+#include "store/identity.h"
 #include "view/rfc3339.h"
 #include "wire/frame.h"
 #include "wire/gen/secret.h"
 
 #include <limits.h>
-#include <sodium.h>
 #include <string.h>
 
 #define READ_MS ((int)(BACKUP_READ_TIME / KITH_MS) + 5000)
@@ -75,10 +76,10 @@ static int restore_secrets(struct kith *k)
 static int create_password(struct kith *k, const char *path, struct buf *ret)
 {
     uint8_t random[24];
-    char text[2 * sizeof(random) + 1];
 
-    randombytes_buf(random, sizeof(random));
-    buf_printf(ret, "%s\n", sodium_bin2hex(text, sizeof(text), random, sizeof(random)));
+    identity_random(random, sizeof(random));
+    ascii_print_hex(ret, bytes_of(random, sizeof(random)));
+    buf_byte(ret, '\n');
     int status = operator_dir_write(&k->conn, path, buf_bytes(ret), args_has(&k->args, FLAG_FORCE));
 
     if (status == KITH_DONE)

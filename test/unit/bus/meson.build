@@ -1,1 +1,1 @@
-unit_modules = ['bus_metrics', 'nats_inbox', 'nats_socket']
+unit_modules = ['bus_streams', 'bus_metrics', 'nats_inbox', 'nats_socket']

@@ -1,4 +1,5 @@
 unit_modules = [
+    'net/listen_addresses',
     'lineage',
     'log_throttle',
     'systemd',

@@ -1,4 +1,5 @@
 unit_modules = [
+    'host_shares',
     'alert_file', 'batch_file', 'heal_file', 'residency_file',
     'cdi_file', 'config', 'container_settings', 'copy_keys', 'encoding',
     'edge_keys',

@@ -1,9 +1,9 @@
 /* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait. */
 #include "admin/log_feed.h"
+#include "admin/stack_clone.h"
 #include "admin/volume_changes.h"
 #include "cmd/kith/ask.h"
-#include "cmd/kith/deploy/deploy_clone.h"
-#include "cmd/kith/deploy/docker_volumes.h"
+#include "cmd/kith/data/volumes.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "compose/deployment.h"
@@ -11,6 +11,7 @@
 #include "deploy/deploy_images.h"
 #include "deploy/deploy_wait.h"
 #include "deploy/digests.h"
+#include "deploy/docker_volumes.h"
 #include "deploy/upload.h"
 #include "wire/ingress_names.h"
 #include "wire/text.h"
@@ -126,6 +127,30 @@ static int show_plan(struct kith *k, const struct deploying *d)
     return status;
 }
 
+static int settle_docker_volumes(struct kith *k, struct deploying *d)
+{
+    struct docker_volumes found;
+    int status =
+        docker_volumes_find(&k->conn, d->services.specs, d->services.count, &found, &d->mem);
+
+    for (uint32_t i = 0; status == KITH_DONE && i < found.count; i++) {
+        const char *name = found.names[i];
+
+        if (args_has(&k->args, FLAG_DRY_RUN))
+            kith_tell("note: Docker has the volume %s; a deploy needs --import-volumes or --empty",
+                      name);
+        else if (args_has(&k->args, FLAG_IMPORT_VOLUMES))
+            status = volume_import_from_docker(k, name, bytes_str(name),
+                                               d->services.specs->stack.name, (struct bytes){0});
+        else
+            status = kith_failed(
+                "Docker on this machine has the volume %s, and the cluster does not: copy its "
+                "data with --import-volumes, or start without them with --empty",
+                name);
+    }
+    return status;
+}
+
 static void tell_ingress_names(const struct service_spec *specs, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
@@ -195,9 +220,10 @@ int kith_deploy(struct kith *k)
     if (status == KITH_DONE)
         status = show_plan(k, &d);
     if (status == KITH_DONE && args_has(&k->args, FLAG_CLONE_FROM))
-        status = deploy_clone(k, d.project.name, d.services.specs, d.services.count);
-    else if (status == KITH_DONE)
-        status = docker_volumes_settle(k, d.services.specs, d.services.count);
+        status = stack_clone(&k->conn, d.project.name, k->args.text[FLAG_CLONE_FROM],
+                             args_has(&k->args, FLAG_DRY_RUN), d.services.specs, d.services.count);
+    else if (status == KITH_DONE && !args_has(&k->args, FLAG_EMPTY))
+        status = settle_docker_volumes(k, &d);
     if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
         status = commit(k, &d);
     image_work_deinit(&d.images.work);

@@ -1,10 +1,7 @@
-#include "cmd/kith/deploy/docker_volumes.h"
+#include "deploy/docker_volumes.h"
 
-#include "cmd/kith/ask.h"
-#include "cmd/kith/data/volumes.h"
 #include "os/spawn.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define DOCKER_TIMEOUT (5 * KITH_SEC)
@@ -36,7 +33,7 @@ static bool is_in_cluster(const struct volume_list *all, struct bytes name)
 }
 
 /* The names of the volumes that the deploy would create empty, each once and followed by a NUL. */
-static int find_new(struct kith *k, const struct service_spec *specs, uint32_t count,
+static int find_new(struct connection *conn, const struct service_spec *specs, uint32_t count,
                     struct buf *ret)
 {
     const struct volume_list *all = NULL;
@@ -49,10 +46,10 @@ static int find_new(struct kith *k, const struct service_spec *specs, uint32_t c
 
             if (m->kind != MOUNT_KIND_VOLUME || m->seed.len)
                 continue;
-            if (!all && !(all = ask(k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, WIRE_VOLUME_LIST,
-                                    &status)))
+            if (!all && !(all = connection_request(conn, WIRE_GET_VOLUMES, &(struct get_volumes){0},
+                                                   WIRE_VOLUME_LIST, &status)))
                 return status;
-            char *entry = arena_printf(&k->mem, "%c" BYTES_FMT, 0, BYTES_ARG(m->volume));
+            char *entry = arena_printf(conn->mem, "%c" BYTES_FMT, 0, BYTES_ARG(m->volume));
 
             if (!is_in_cluster(all, m->volume) &&
                 !memmem(ret->data, ret->len, entry, m->volume.len + 2))
@@ -62,32 +59,20 @@ static int find_new(struct kith *k, const struct service_spec *specs, uint32_t c
     return status;
 }
 
-int docker_volumes_settle(struct kith *k, const struct service_spec *specs, uint32_t count)
+int docker_volumes_find(struct connection *conn, const struct service_spec *specs, uint32_t count,
+                        struct docker_volumes *ret, struct arena *mem)
 {
     struct buf names = {0};
-    struct arena mem = {0};
-    int status = args_has(&k->args, FLAG_EMPTY) ? KITH_DONE : find_new(k, specs, count, &names);
-    const char *docker = status == KITH_DONE && names.len > 1 ? list_docker_volumes(&mem) : "";
+    int status = find_new(conn, specs, count, &names);
+    const char *docker = status == KITH_DONE && names.len > 1 ? list_docker_volumes(mem) : "";
 
-    for (size_t at = 1; status == KITH_DONE && at < names.len;
-         at += strlen((char *)names.data + at) + 1) {
+    *ret = (struct docker_volumes){.names = arena_array(mem, names.len, sizeof(*ret->names))};
+    for (size_t at = 1; at < names.len; at += strlen((char *)names.data + at) + 1) {
         const char *name = (const char *)names.data + at;
 
-        if (!strstr(docker, arena_printf(&mem, "\n%s\n", name)))
-            continue;
-        if (args_has(&k->args, FLAG_DRY_RUN))
-            kith_tell("note: Docker has the volume %s; a deploy needs --import-volumes or --empty",
-                      name);
-        else if (args_has(&k->args, FLAG_IMPORT_VOLUMES))
-            status = volume_import_from_docker(k, name, bytes_str(name), specs->stack.name,
-                                               (struct bytes){0});
-        else
-            status = kith_failed(
-                "Docker on this machine has the volume %s, and the cluster does not: copy its "
-                "data with --import-volumes, or start without them with --empty",
-                name);
+        if (strstr(docker, arena_printf(mem, "\n%s\n", name)))
+            ret->names[ret->count++] = arena_str(mem, bytes_str(name));
     }
     buf_deinit(&names);
-    arena_deinit(&mem);
     return status;
 }

@@ -1,7 +1,6 @@
-#include "cmd/kith/deploy/deploy_clone.h"
+#include "admin/stack_clone.h"
 
 #include "admin/volume_changes.h"
-#include "cmd/kith/ask.h"
 
 #include <string.h>
 
@@ -12,12 +11,12 @@ struct clone {
 };
 
 struct cloning {
-    struct kith *k;
+    struct connection *conn;
     const char *stack, *from;
     struct volume_list all;
     struct clone *items;
     uint32_t count;
-    struct arena mem; /* k->mem is reset between requests */
+    struct arena mem; /* conn->mem is reset between requests */
 };
 
 static const struct volume_info *find(const struct cloning *c, struct bytes name)
@@ -71,8 +70,8 @@ static int add(struct cloning *c, struct bytes name, bool pooled)
 static int plan(struct cloning *c, const struct service_spec *specs, uint32_t count)
 {
     int status = KITH_DONE;
-    const struct volume_list *all =
-        ask(c->k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, WIRE_VOLUME_LIST, &status);
+    const struct volume_list *all = connection_request(
+        c->conn, WIRE_GET_VOLUMES, &(struct get_volumes){0}, WIRE_VOLUME_LIST, &status);
 
     if (!all)
         return status;
@@ -104,7 +103,7 @@ static int take_snapshot(struct cloning *c, struct clone *clone)
         }
     }
     int status = volume_snapshot_change(
-        &c->k->conn, (struct change_volume_snapshot){.volume = clone->source->name}, &taken);
+        c->conn, (struct change_volume_snapshot){.volume = clone->source->name}, &taken);
 
     clone->owns_snapshot = status == KITH_DONE && taken->snapshots_n;
     if (clone->owns_snapshot)
@@ -118,10 +117,10 @@ static void clean_up(struct cloning *c, bool failed)
 
     for (const struct clone *clone = c->items; clone < c->items + c->count; clone++) {
         if (failed && clone->created)
-            (void)volume_remove(&c->k->conn, clone->request.name);
+            (void)volume_remove(c->conn, clone->request.name);
         if (clone->owns_snapshot)
             (void)volume_snapshot_change(
-                &c->k->conn,
+                c->conn,
                 (struct change_volume_snapshot){.action = SNAPSHOT_ACTION_REMOVE,
                                                 .volume = clone->source->name,
                                                 .snapshot = clone->request.snapshot},
@@ -129,26 +128,25 @@ static void clean_up(struct cloning *c, bool failed)
     }
 }
 
-int deploy_clone(struct kith *k, const char *stack, const struct service_spec *specs,
-                 uint32_t count)
+int stack_clone(struct connection *conn, const char *stack, const char *from, bool dry_run,
+                const struct service_spec *specs, uint32_t count)
 {
-    struct cloning c = {.k = k, .stack = stack, .from = k->args.text[FLAG_CLONE_FROM]};
+    struct cloning c = {.conn = conn, .stack = stack, .from = from};
 
     if (strcmp(c.from, stack) == 0)
-        return kith_usage(
-            k, "%s cannot be a clone of itself: name the new stack with -p, such as -p staging",
+        return kith_misused(
+            "%s cannot be a clone of itself: name the new stack with -p, such as -p staging",
             stack);
     int status = plan(&c, specs, count);
-    bool dry = args_has(&k->args, FLAG_DRY_RUN);
 
     for (uint32_t i = 0; status == KITH_DONE && i < c.count; i++) {
         kith_tell(BYTES_FMT " starts as a copy of " BYTES_FMT, BYTES_ARG(c.items[i].request.name),
                   BYTES_ARG(c.items[i].source->name));
-        if (!dry)
+        if (!dry_run)
             status = take_snapshot(&c, &c.items[i]);
     }
-    for (uint32_t i = 0; status == KITH_DONE && !dry && i < c.count; i++) {
-        status = volume_create(&k->conn, c.items[i].request);
+    for (uint32_t i = 0; status == KITH_DONE && !dry_run && i < c.count; i++) {
+        status = volume_create(conn, c.items[i].request);
         c.items[i].created = status == KITH_DONE;
     }
     clean_up(&c, status != KITH_DONE);

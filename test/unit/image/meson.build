@@ -1,0 +1,1 @@
+unit_modules = ['image_store']
