@@ -24,7 +24,7 @@ LIBRARIES = {
     "backup": {"jansson", "sodium"}, "remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
     "deploy": {"sodium"},
     "bus": {"gnutls", "jansson", "sodium"}, "earn/daemon": {"jansson", "sodium"},
-    "cmd": {"czmq", "zmq", "sodium", "gnutls", "lmdb", "libfyaml", "jansson", "systemd"},
+    "cmd": {"sodium", "jansson"},
 }
 # Folders that a layer below would allow, and the design does not: the machine never reads the store.
 FORBIDDEN = {"peer": {"os", "store", "spec", "view", "query"}}

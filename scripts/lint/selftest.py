@@ -22,6 +22,7 @@ import pages
 import permissions
 import ports
 import processes
+import programs
 import protocol
 import scenarios
 import scripts
@@ -247,6 +248,21 @@ def process_created_elsewhere(root):
     plant(root, "src/os/a.c", "/*\n */\nint a = fork();\n")
     only(processes.check(root, {}), "src/os/a.c:3", "fork()")
     assert processes.check(root, {"src/os/a.c": "why"}) == []
+
+
+@case
+def logic_in_a_program(root):
+    path = "src/cmd/kith/a.c"
+    plant(root, "src/os/a.c", "int a = socket(0);\n")
+    plant(root, path, '/* socket() */ char *s = "mdb_get()";\nint a = io->send(0) + bus_send(0);\n')
+    assert programs.check(root, {}, 2) == []
+    only(programs.check(root, {}, 1), "src/cmd has 2 lines")
+    only(programs.check(root, {(path, "sockets"): "why"}, 2), path, "remove it")
+    for facility, function in (("sockets", "socket"), ("HTTP requests", "http_client_send"), ("threads", "pthread_create"),
+                               ("child processes", "spawn_run"), ("cryptography", "crypto_sign"), ("LMDB", "mdb_get")):
+        plant(root, path, f"\nint a = {function}(0);\n")
+        only(programs.check(root, {}, 2), path + ":2", facility)
+        assert programs.check(root, {(path, facility): "why"}, 2) == []
 
 
 @case
