@@ -129,10 +129,11 @@ static json_t *shown_get(struct api *a, const char *name)
     else if (!value)
         kith_failed("%s", a->fetch.status == 200 ? "cannot read the status that kith-earn wrote"
                                                  : a->why);
-    if (json_object_get(value, "at_s") && ask_wall_ms() / 1000 - number_in(value, "at_s") > STALE_S)
+    if (json_object_get(value, "at_s") &&
+        clock_wall_us() / KITH_SEC - number_in(value, "at_s") > STALE_S)
         kith_tell("this is %lld minutes old: `kith service " EARN_SERVICE
                   "` and `kith logs " EARN_SERVICE "` may show why",
-                  (long long)(ask_wall_ms() / 1000 - number_in(value, "at_s")) / 60);
+                  (long long)(clock_wall_us() / KITH_SEC - number_in(value, "at_s")) / 60);
     return value;
 }
 
@@ -328,7 +329,7 @@ static const char *day_ago(struct kith *k, int64_t days)
 {
     struct buf text = {0};
 
-    day_write(&text, ask_wall_ms() / 1000 / DAY_S - days);
+    day_write(&text, clock_wall_us() / KITH_SEC / DAY_S - days);
     const char *ret = arena_str(&k->mem, buf_bytes(&text));
 
     buf_deinit(&text);

@@ -144,8 +144,9 @@ static int edit_added(struct kith *k, struct api *a, json_t *settings)
         return kith_failed("%s is an account of %s: remove it first, or choose another name", name,
                            text_in(account, "protocol"));
     if (!json_object_size(account))
-        json_object_update_new(account, json_pack("{s:s,s:o}", "protocol", protocol, "added",
-                                                  json_sprintf("%lld", (long long)ask_wall_ms())));
+        json_object_update_new(
+            account, json_pack("{s:s,s:o}", "protocol", protocol, "added",
+                               json_sprintf("%lld", (long long)clock_wall_us() / KITH_MS)));
     int status = take_pairs(k, account, 2);
     const char *host = text_in(account, "host");
 
@@ -214,11 +215,11 @@ static int tell_first_poll(struct kith *k, struct api *a, const struct account *
                            int64_t tried_s)
 {
     int usual_ms = (int)(account->deadline_s + FIRST_POLL_S) * 1000;
-    kith_time until_us = ask_now() + ask_timeout_ms(k, usual_ms) * KITH_MS;
+    kith_time until_us = clock_now_us() + ask_timeout_ms(k, usual_ms) * KITH_MS;
     const char *before = arena_str(&k->mem, bytes_str(rfc3339_text(tried_s * 1000).s));
     json_t *one;
 
-    while (!(one = polled(a, account->name, before)) && ask_now() < until_us)
+    while (!(one = polled(a, account->name, before)) && clock_now_us() < until_us)
         usleep(LOOK_US);
     if (one)
         return earn_show_rows(k, json_pack("[o]", one),
@@ -246,7 +247,7 @@ static int add(struct kith *k, struct api *a)
     struct cashbook *book = &books[at];
 
     if (book->failures) { /* whoever has mended something wants to see at once whether that helped */
-        book->next_s = ask_wall_ms() / 1000;
+        book->next_s = clock_wall_us() / KITH_SEC;
         book_put(a, kith_word(k, 0), book);
     }
     return tell_first_poll(k, a, &t->accounts[at],
@@ -316,11 +317,11 @@ static int look_at_wish(struct kith *k, struct api *a, struct desk *d, int64_t i
 /* Takes `units` over, which may be NULL. */
 static int wish(struct kith *k, struct api *a, json_t *units)
 {
-    int64_t id = ask_wall_ms();
+    int64_t id = clock_wall_us() / KITH_MS;
     json_t *value = json_pack("{s:I,s:o*}", "id", (json_int_t)id, "units", units);
     struct desk *d = arena_alloc(&k->mem, sizeof(*d));
-    kith_time heard_by_us = ask_now() + (WISH_LASTS_S + 2) * KITH_SEC;
-    kith_time over_by_us = ask_now() + ask_timeout_ms(k, 10 * 60 * 1000) * KITH_MS;
+    kith_time heard_by_us = clock_now_us() + (WISH_LASTS_S + 2) * KITH_SEC;
+    kith_time over_by_us = clock_now_us() + ask_timeout_ms(k, 10 * 60 * 1000) * KITH_MS;
     json_t *hosts = api_hosts(a);
     bool runs = json_array_size(hosts) > 0;
     int r = runs ? key_put_json(a, "wish", value, KEY_ANY) : 0, status;
@@ -332,10 +333,10 @@ static int wish(struct kith *k, struct api *a, json_t *units)
                                       : "the service " EARN_SERVICE
                                         " does not run: `kith earn add` starts it");
     while ((status = look_at_wish(k, a, d, id)) < 0) {
-        if (ask_now() > over_by_us)
+        if (clock_now_us() > over_by_us)
             return kith_failed(
                 "the move is still in progress: `kith earn plan` will show its result");
-        if (status == WISH_UNHEARD && ask_now() > heard_by_us)
+        if (status == WISH_UNHEARD && clock_now_us() > heard_by_us)
             return kith_failed(
                 "kith-earn did not start the move: another is in progress, or see `kith logs " EARN_SERVICE
                 "`");

@@ -58,14 +58,4 @@ static inline void ask_hang_up(struct kith *k)
     connection_close(&k->conn);
 }
 
-static inline kith_time ask_now(void)
-{
-    return clock_now_us();
-}
-
-static inline int64_t ask_wall_ms(void)
-{
-    return clock_wall_us() / KITH_MS;
-}
-
 #endif

@@ -119,7 +119,7 @@ static int end_as(const struct job_info *j)
 
 static kith_time start_deadline(const struct kith *k)
 {
-    return ask_now() + ask_timeout_ms(k, START_TIMEOUT_MS) * KITH_MS;
+    return clock_now_us() + ask_timeout_ms(k, START_TIMEOUT_MS) * KITH_MS;
 }
 
 static bool is_over(const struct job_info *j)
@@ -142,7 +142,7 @@ static int await_container(void *arg)
 
     if (j && is_over(j))
         return j->exit_status ? end_as(j) : kith_failed("the run exited without reading its input");
-    if (ask_now() < r->until_us)
+    if (clock_now_us() < r->until_us)
         return KITH_DONE;
     return kith_failed("the container has not started within --timeout: " BYTES_FMT,
                        BYTES_ARG(j ? j->reason : bytes_str("no host has accepted it")));
@@ -169,7 +169,7 @@ static int follow(struct kith *k, struct run *r)
         last.reason = buf_bytes(&reason);
         if (over && status == KITH_DONE)
             status = end_as(&last);
-        else if (!begun && ask_now() >= until_us)
+        else if (!begun && clock_now_us() >= until_us)
             status = not_begun(r);
         buf_deinit(&reason);
         if (over)

@@ -224,7 +224,7 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
                             const struct ulid *id)
 {
     struct target target = target_of(k);
-    kith_time began_us = ask_now(), up_us = began_us;
+    kith_time began_us = clock_now_us(), up_us = began_us;
     int status = KITH_DONE, timeout_ms = ask_timeout_ms(k, INT_MAX);
 
     if (args_has(&k->args, FLAG_DETACH))
@@ -232,7 +232,7 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
     if (!ask_checked(k, kind, request, WIRE_DONE, &status))
         return status;
     k->conn.has_changed = true;
-    while (ask_now() < began_us + timeout_ms * KITH_MS) {
+    while (clock_now_us() < began_us + timeout_ms * KITH_MS) {
         arena_reset(&k->mem);
         const struct backup_list *all = ask(
             k, WIRE_GET_BACKUPS, &(struct get_backups){target.service}, WIRE_BACKUP_LIST, &status);
@@ -241,9 +241,9 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
             break;
         bool is_down = has_lost_host(all, target, id);
 
-        up_us = is_down ? up_us : ask_now();
-        if ((!is_down || ask_now() > up_us + DOWN_US) &&
-            has_ended(all, target, id, ask_now() > began_us + BACKUP_ACCEPT_MS * KITH_MS))
+        up_us = is_down ? up_us : clock_now_us();
+        if ((!is_down || clock_now_us() > up_us + DOWN_US) &&
+            has_ended(all, target, id, clock_now_us() > began_us + BACKUP_ACCEPT_MS * KITH_MS))
             return report(k, all, target, id);
         ask_pause();
     }
@@ -267,7 +267,7 @@ static bool read_time(const char *text, int64_t *ret_ms)
     int64_t ago_us;
 
     if (units_duration_us(bytes_str(text), &ago_us) == 0)
-        *ret_ms = ask_wall_ms() - ago_us / KITH_MS;
+        *ret_ms = clock_wall_us() / KITH_MS - ago_us / KITH_MS;
     else if (!rfc3339_read(text, ret_ms))
         return false;
     return *ret_ms > 0;

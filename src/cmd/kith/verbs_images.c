@@ -29,13 +29,13 @@ static int count_unused(struct kith *k, uint32_t *ret)
 
 static int prune(struct kith *k)
 {
-    kith_time until_us = ask_now() + ask_timeout_ms(k, PRUNE_TIMEOUT_MS) * KITH_MS;
+    kith_time until_us = clock_now_us() + ask_timeout_ms(k, PRUNE_TIMEOUT_MS) * KITH_MS;
     uint32_t before, left;
     int status = count_unused(k, &before);
 
     if (status || !ask(k, WIRE_PRUNE_IMAGES, &(struct prune_images){0}, WIRE_DONE, &status))
         return status;
-    while (!(status = count_unused(k, &left)) && left && ask_now() < until_us)
+    while (!(status = count_unused(k, &left)) && left && clock_now_us() < until_us)
         ask_pause();
     if (status)
         return status;

@@ -78,7 +78,7 @@ static int take_down(struct kith *k, const struct stack_info *stack, struct aren
         names[i] = stack->services[i].service;
     if (stack->services_n && ask(k, WIRE_REMOVE_STACK, &request, WIRE_CHANGED, &status))
         status = wait_for_services(&k->conn, &wait,
-                                   ask_now() + ask_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
+                                   clock_now_us() + ask_timeout_ms(k, DOWN_TIMEOUT_MS) * KITH_MS);
     if (status == KITH_DONE)
         status = settle_volumes(k, stack);
     return status ? status : remove_stack(k, stack->name, args_has(&k->args, FLAG_VOLUMES));

@@ -19,7 +19,7 @@
 static int read_filters(const struct kith *k, struct get_audit *ret)
 {
     const char *who = k->args.text[FLAG_WHO], *object = k->args.text[FLAG_OBJECT];
-    int64_t now_ms = ask_wall_ms(), ago_ms = k->args.number[FLAG_SINCE];
+    int64_t now_ms = clock_wall_us() / KITH_MS, ago_ms = k->args.number[FLAG_SINCE];
     struct wire_error err;
 
     ret->who = bytes_str(who ? who : "");
@@ -208,7 +208,7 @@ int kith_audit_verify(struct kith *k)
     struct stat st;
     bool offline =
         what && (heads || strchr(what, '/') || strcmp(what, "-") == 0 || stat(what, &st) == 0);
-    int64_t from_ms = ask_wall_ms() - k->args.number[FLAG_SINCE];
+    int64_t from_ms = clock_wall_us() / KITH_MS - k->args.number[FLAG_SINCE];
 
     if (args_has(&k->args, FLAG_SINCE) && from_ms > 0)
         v.check.since = audit_time_of(from_ms);

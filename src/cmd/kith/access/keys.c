@@ -147,7 +147,7 @@ static int print_token(struct kith *k, const struct token_request *r, struct byt
 {
     struct buf text = {0};
     const char *path = k->args.text[FLAG_OUT];
-    struct rfc3339 until = rfc3339_text(ask_wall_ms() + r->expires_ms);
+    struct rfc3339 until = rfc3339_text(clock_wall_us() / KITH_MS + r->expires_ms);
     int status = KITH_DONE;
 
     buf_printf(&text, "A Kith token: %s%s, valid until %s. It is a secret.\n",

@@ -155,7 +155,7 @@ static int apply(struct kith *k, const struct service_file *file, kith_time dead
 
 int kith_apply(struct kith *k)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
     struct service_file file;
     struct arena mem = {0}; /* the file stays while answers come and go */
     int status = files_read(k, &file, &mem, ": nothing was applied");

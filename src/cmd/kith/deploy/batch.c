@@ -52,7 +52,7 @@ static int read_terms(struct kith *k, struct batch_step *step, struct ulid *depe
 
 int batch_submit_one(struct kith *k, struct batch_step step, const struct ulid *id)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
     struct submit_batch batch = {
         .id = *id, .steps = &step, .steps_n = 1, .on_failure = ON_FAILURE_STOP};
     struct ulid depends[BATCH_STEP_DEPENDS_MAX_ITEMS];
@@ -99,7 +99,7 @@ static int read_services(struct kith *k, struct batch_step *step, struct bytes n
 
 int kith_batch(struct kith *k)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, BATCH_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, BATCH_TIMEOUT_MS) * KITH_MS;
     const char *path = kith_word(k, 0);
     struct arena mem = {0}; /* the file stays while answers come and go */
     struct batch_file file = {0};

@@ -33,7 +33,7 @@ static int submit(struct kith *k, struct change *request)
 /* Of the service that the first word names; with --wait until it is so. */
 static int change(struct kith *k, struct change request)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
 
     name(&request, kith_word(k, 0));
     request.cascade = args_has(&k->args, FLAG_CASCADE);
@@ -91,7 +91,7 @@ static void order_users_first(struct kith *k)
  * nobody from the others. */
 static int change_all(struct kith *k, struct change request)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
     struct bytes names[CHANGE_NAMES_MAX];
     struct wait wait = {.names = names, .removed = request.kind == COMMAND_KIND_RM};
     int worst = KITH_DONE;
@@ -122,7 +122,7 @@ static int change_all(struct kith *k, struct change request)
 /* Of something else than one service. */
 static int ask_change(struct kith *k, struct change request)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, WAIT_MOVE_TIMEOUT_MS) * KITH_MS;
     int status = submit(k, &request);
 
     if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)

@@ -87,7 +87,7 @@ static int print_choice(struct kith *k, struct flag_words words, const struct fl
 
 int kith_flag_get(struct kith *k)
 {
-    struct flag_asker who = {.user = "", .service = "", .now_ms = ask_wall_ms()};
+    struct flag_asker who = {.user = "", .service = "", .now_ms = clock_wall_us() / KITH_MS};
     const char *host = NULL, *word, *text, *wrong = NULL;
     int status;
 

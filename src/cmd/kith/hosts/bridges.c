@@ -109,7 +109,7 @@ int kith_bridge_new(struct kith *k)
     keys_sign_pair(&pair, &secret);
     request.invite = pair.public_key;
     request.expires_ms =
-        ask_wall_ms() +
+        clock_wall_us() / KITH_MS +
         (args_has(&k->args, FLAG_EXPIRES) ? k->args.number[FLAG_EXPIRES] : TOKEN_MS);
     const struct bridge_invited *says =
         ask(k, WIRE_INVITE_BRIDGE, &request, WIRE_BRIDGE_INVITED, &status);

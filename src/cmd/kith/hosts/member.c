@@ -27,7 +27,7 @@ static void say_what_stays(struct kith *k)
 
 int kith_leave(struct kith *k)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
 
     say_what_stays(k);
     int status = ask_and_show(k, WIRE_LEAVE, &(struct leave){0}, WIRE_DONE, VIEW_ONE);
@@ -41,7 +41,7 @@ int kith_leave(struct kith *k)
 
 int halt_all(struct kith *k)
 {
-    kith_time deadline_us = ask_now() + ask_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
+    kith_time deadline_us = clock_now_us() + ask_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
     bool daemons = !args_has(&k->args, FLAG_KEEP_DAEMONS);
     struct change request = {
         .id = ask_fresh_id(), .kind = COMMAND_KIND_STOP_ALL, .daemons = daemons};

@@ -124,7 +124,7 @@ static int run(struct setup *s)
 {
     struct kith *k = s->k;
     struct provision *p = &s->provision;
-    kith_time start_us = ask_now();
+    kith_time start_us = clock_now_us();
     bool is_new = !k->context.hosts_n;
     bool ok = debs_find(&p->packages, k->args.list[FLAG_PACKAGE], k->args.list_n[FLAG_PACKAGE],
                         &p->mem, &p->errors);
@@ -136,7 +136,7 @@ static int run(struct setup *s)
     if (is_new && k->context.hosts_n && operator_dir_use_context(&k->conn, k->context.name))
         return KITH_FAILED;
     if (ok)
-        return print_result(k, p, ask_now() - start_us);
+        return print_result(k, p, clock_now_us() - start_us);
     return p->errors.len ? kith_failed("%.*s", (int)p->errors.len - 1, buf_cstr(&p->errors))
                          : KITH_FAILED;
 }

@@ -89,8 +89,8 @@ static void show_disks(const struct advise *a, json_t *list)
     struct capacity_full full;
 
     for (uint32_t i = 0; i < a->hosts_n; i++) {
-        const struct history_values *response =
-            query_host(a->k, right_sizing_disk_query(ask_wall_ms(), &a->k->mem), a->hosts[i]);
+        const struct history_values *response = query_host(
+            a->k, right_sizing_disk_query(clock_wall_us() / KITH_MS, &a->k->mem), a->hosts[i]);
 
         if (!response || !right_sizing_disk(&full, response, &a->k->mem))
             continue;

@@ -99,7 +99,7 @@ int kith_backtest(struct kith *k)
         return kith_usage(k, "--since: the history covers at most 60d");
     status = find_spec(k, &b, &mem);
     if (b.spec)
-        status = query_hosts(k, &b, ask_wall_ms() - since_ms);
+        status = query_hosts(k, &b, clock_wall_us() / KITH_MS - since_ms);
     if (b.spec && status == KITH_DONE)
         status = show_result(k, &b);
     arena_deinit(&mem);

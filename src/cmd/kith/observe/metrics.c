@@ -36,7 +36,7 @@ static int find_history(struct kith *k, struct get_history query, struct history
 
 int kith_plot(struct kith *k)
 {
-    int64_t now_ms = ask_wall_ms();
+    int64_t now_ms = clock_wall_us() / KITH_MS;
     struct get_history query = {0};
     struct history_values all;
 
@@ -96,7 +96,7 @@ static void query_instances(struct kith *k, struct top *t)
     uint32_t timeouts = 0; /* a daemon that does not know the request does not respond either */
 
     for (uint32_t i = 0; i < t->hosts_n && i < TOP_HOSTS_MAX && timeouts < TOP_TIMEOUTS_MAX; i++) {
-        struct get_history query = top_query(ask_wall_ms(), &k->mem);
+        struct get_history query = top_query(clock_wall_us() / KITH_MS, &k->mem);
         struct ulid_text id = ulid_text(&t->hosts[i].id);
 
         query.node = bytes_str(id.s);
@@ -161,7 +161,7 @@ int kith_top(struct kith *k)
     int status = show_top(k, live);
 
     while (live && status == KITH_DONE) {
-        for (kith_time until_us = ask_now() + TOP_REFRESH_US; ask_now() < until_us;)
+        for (kith_time until_us = clock_now_us() + TOP_REFRESH_US; clock_now_us() < until_us;)
             ask_pause();
         status = show_top(k, live);
     }

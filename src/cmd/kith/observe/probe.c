@@ -14,8 +14,9 @@ static void diagnose_failure(struct kith *k, struct probe_peer *p, enum kith_cli
 
 static bool measure_round_trips(struct kith *k, struct probe_peer *p)
 {
-    for (kith_time start_us = ask_now(); peer_probe_wants_ping(p, ask_now() - start_us);) {
-        kith_time sent_wall_us = clock_wall_us(), sent_us = ask_now();
+    for (kith_time start_us = clock_now_us();
+         peer_probe_wants_ping(p, clock_now_us() - start_us);) {
+        kith_time sent_wall_us = clock_wall_us(), sent_us = clock_now_us();
         struct ask a = ask_once(k, WIRE_PING, &(struct ping){0}, ask_timeout_ms(k, ASK_TIMEOUT_MS));
         const struct pong *pong = a.answer;
 
@@ -23,7 +24,7 @@ static bool measure_round_trips(struct kith *k, struct probe_peer *p)
             diagnose_failure(k, p, a.result);
             return false;
         }
-        peer_probe_add_ping(p, sent_wall_us, ask_now() - sent_us, pong->wall_us);
+        peer_probe_add_ping(p, sent_wall_us, clock_now_us() - sent_us, pong->wall_us);
     }
     return true;
 }

@@ -12,8 +12,9 @@ static void query_host(struct kith *k, struct slo_input *input, uint32_t span, c
                        const struct ulid *host)
 {
     struct slo_history *history = &input->spans[span];
-    const struct history_values *response = history_query_host(
-        &k->conn, slo_query(pattern, span, ask_wall_ms(), &k->mem), host, QUERY_TIMEOUT_MS);
+    const struct history_values *response =
+        history_query_host(&k->conn, slo_query(pattern, span, clock_wall_us() / KITH_MS, &k->mem),
+                           host, QUERY_TIMEOUT_MS);
 
     if (response)
         history->responses[history->responses_n++] = response;
@@ -88,7 +89,8 @@ static int show(struct kith *k, const struct sla_report *r)
 
 int kith_report(struct kith *k)
 {
-    struct sla_report r = {.at_ms = ask_wall_ms(), .only_month = args_has(&k->args, FLAG_MONTH)};
+    struct sla_report r = {.at_ms = clock_wall_us() / KITH_MS,
+                           .only_month = args_has(&k->args, FLAG_MONTH)};
     const char *path = kith_word(k, 0);
     int status;
 

@@ -34,7 +34,7 @@ static void run_check(struct kith *k, struct findings *f, const struct cluster_c
         ask_once(k, check->request_kind, check->request, ask_timeout_ms(k, ASK_TIMEOUT_MS));
 
     if (!a.result && a.kind == check->response_kind)
-        check->evaluate(f, a.answer, ask_wall_ms());
+        check->evaluate(f, a.answer, clock_wall_us() / KITH_MS);
     else
         cluster_check_failed(f, check, !a.result && a.kind == WIRE_FAILED ? a.answer : NULL);
 }
