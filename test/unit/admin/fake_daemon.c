@@ -3,7 +3,6 @@
 #include "client/client_seen.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <time.h>
 
 #include "test.h"
@@ -21,8 +20,15 @@ static struct {
 } fake;
 
 static FILE *real_stderr;
-static char *printed;
-static size_t printed_len;
+static struct buf printed;
+
+/* The text also goes to the real stderr, because cmocka reports a failed assertion there. */
+static ssize_t capture_stderr(void *cookie, const char *data, size_t len)
+{
+    (void)cookie;
+    buf_append(&printed, data, len);
+    return (ssize_t)fwrite(data, 1, len, real_stderr);
+}
 
 struct connection *fake_daemon_start(fake_handler *handler)
 {
@@ -32,9 +38,10 @@ struct connection *fake_daemon_start(fake_handler *handler)
                                     .context = &fake.context,
                                     .mem = &fake.mem,
                                     .client = client_new_failed("no response")};
-    free(printed);
+    buf_reset(&printed);
     real_stderr = real_stderr ? real_stderr : stderr;
-    stderr = open_memstream(&printed, &printed_len);
+    stderr = fopencookie(NULL, "w", (cookie_io_functions_t){.write = capture_stderr});
+    setbuf(stderr, NULL);
     return &fake.conn;
 }
 
@@ -45,7 +52,7 @@ const char *fake_daemon_stop(void)
     connection_deinit(&fake.conn);
     arena_deinit(&fake.mem);
     buf_deinit(&fake.payload);
-    return printed;
+    return buf_cstr(&printed);
 }
 
 enum kith_client_result fake_daemon_reply(enum wire_kind kind, const void *response)
