@@ -66,7 +66,7 @@ static bool is_address(struct kith *k, struct probe_peer *p)
 
 int kith_probe(struct kith *k)
 {
-    const char *defaults[CONTEXTS_HOSTS_MAX];
+    const char *defaults[CONTEXTS_HOSTS_MAX] = {0};
     uint32_t n =
         k->args.words_n > 0 ? (uint32_t)k->args.words_n : connection_addresses(&k->conn, defaults);
     struct probe_report r = {.peers = arena_array(&k->mem, n, sizeof(*r.peers)),
