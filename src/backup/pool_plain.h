@@ -1,8 +1,8 @@
 #ifndef KITH_BACKUP_POOL_PLAIN_H
 #define KITH_BACKUP_POOL_PLAIN_H
 /*
- * The pool of a host that cannot use btrfs: the same layout (runtime/storage_layout.h) in plain directories. Only pool.c
- * decides whether it is used.
+ * The pool of a host that cannot use btrfs: the same layout (runtime/storage_layout.h) in plain directories. Only
+ * pool.c decides whether it is used.
  *
  * Read-only snapshots share unchanged files by hard links. A writable one is a full copy. A tree gets and loses its
  * name by a rename from or to SET/draft/d, so the caller holds the lock of the set.

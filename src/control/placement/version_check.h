@@ -10,7 +10,8 @@
  *          VERSION_CHECK_EXITS times
  *
  * A check may pass while every call fails. So, whatever was decided, a version is also bad when the mesh of any host
- * finds within `rollback` that calls to it fail much more often than calls to the previous version (mesh/canary_analysis.h).
+ * finds within `rollback` that calls to it fail much more often than calls to the previous version
+ * (mesh/canary_analysis.h).
  *
  * Good versions fail too when their database is out of reach. So calls are no evidence once a host has been lost or has
  * returned during that time, or a dependency was down. The smaller side of a partition never finds a version bad.
