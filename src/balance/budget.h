@@ -4,7 +4,7 @@
  * The retry budget, which keeps retries from overwhelming a failing service: a fifth of the requests plus BUDGET_PER_S
  * a second, accumulated for at most BUDGET_SAVED_S. It also computes the delay before a retry.
  *
- * A budget is one word, as in pace.h. 0 is an unused budget.
+ * A budget is one word, as in endpoint_stats.h. 0 is an unused budget.
  */
 #include "base/rng.h"
 

@@ -1,13 +1,13 @@
 #ifndef KITH_BALANCE_DRAW_H
 #define KITH_BALANCE_DRAW_H
 /*
- * Chooses the endpoint for a request. With up to DRAW_ALL endpoints it is the cheapest (pace.h). With more it is the
- * cheapest of DRAW_SOME random ones, which is nearly as good and costs the same for a thousand. Two choices would
- * suffice for the mean (Mitzenmacher, 2001), but with four the slowest of 100 calls are a sixth to a quarter shorter.
- * With affinity the same key gets the same endpoint, and adding or removing an endpoint moves only its own keys
- * (rendezvous hashing).
+ * Chooses the endpoint for a request. With up to DRAW_ALL endpoints it is the cheapest (endpoint_stats.h). With more it
+ * is the cheapest of DRAW_SOME random ones, which is nearly as good and costs the same for a thousand. Two choices
+ * would suffice for the mean (Mitzenmacher, 2001), but with four the slowest of 100 calls are a sixth to a quarter
+ * shorter. With affinity the same key gets the same endpoint, and adding or removing an endpoint moves only its own
+ * keys (rendezvous hashing).
  *
- * Ejected endpoints (standing.h) get no requests. The limit for ejections is a third of the endpoints, but at least
+ * Ejected endpoints get no requests. The limit for ejections is a third of the endpoints, but at least
  * one, and never the last. Beyond that the fault is probably elsewhere, and all endpoints are used again.
  */
 #include "base/rng.h"

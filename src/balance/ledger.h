@@ -8,10 +8,9 @@
  * It has a fixed size of LEDGER_PLACES endpoints. Beyond that, endpoints that have been unused for LEDGER_IDLE_MS are
  * evicted. An endpoint that finds no slot is not recorded, and is treated as unknown when one is chosen.
  *
- * An endpoint is identified by a non-zero 64-bit value. Times are as in pace.h.
+ * An endpoint is identified by a non-zero 64-bit value. Times are as in endpoint_stats.h.
  */
-#include "balance/pace.h"
-#include "balance/standing.h"
+#include "balance/endpoint_stats.h"
 
 #include <stdatomic.h>
 
@@ -32,7 +31,7 @@ struct ledger { /* zeroed at first */
 };
 
 struct ledger_view {
-    uint64_t cost; /* of one more request (pace.h) */
+    uint64_t cost; /* of one more request (endpoint_stats.h) */
     bool out;
 };
 

@@ -53,7 +53,7 @@ struct mesh_server {
     uint32_t bad_ppm;        /* the share of its answers that were errors, of late */
     uint64_t failed;         /* by HAProxy's counters, see haproxy_stat.h */
     bool back;               /* it came back: what they count until now was before */
-    uint64_t pace, standing; /* balance/pace.h, balance/standing.h */
+    uint64_t pace, standing; /* balance/endpoint_stats.h */
     uint64_t busy_us;        /* its answers took so long together, since steering last settled */
     uint32_t answers;        /* since its limit was looked at, */
     uint32_t least_us;       /* and what the quickest of them took */

@@ -1,7 +1,6 @@
 #include "mesh/mesh_status.h"
 
-#include "balance/pace.h"
-#include "balance/standing.h"
+#include "balance/endpoint_stats.h"
 #include "base/default_ports.h"
 #include "mesh/canaries.h"
 #include "mesh/canary_analysis.h"

@@ -1,8 +1,7 @@
 #include "mesh/steering.h"
 
 #include "balance/budget.h"
-#include "balance/pace.h"
-#include "balance/standing.h"
+#include "balance/endpoint_stats.h"
 #include "mesh/canaries.h"
 #include "mesh/canary_analysis.h"
 #include "mesh/mesh_traffic.h"

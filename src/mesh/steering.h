@@ -7,11 +7,11 @@
  *   adaptive       HAProxy picks the endpoint with the fewest requests in flight for its weight. The weight is the
  *                  inverse of the latency estimate, a peak EWMA. An idle endpoint would get requests however slow it
  *                  is, so one that takes three times the usual time has weight 0 until its estimate has decayed
- *                  (pace.h). That applies to at most a third of the endpoints
+ *                  (endpoint_stats.h). That applies to at most a third of the endpoints
  *   response-time  round robin, with these weights
  *   others         the registry's weight, or equal weights
  *
- * In every mode an ejected endpoint (standing.h) has weight 0. It is ejected after consecutive errors, or when it has
+ * In every mode an ejected endpoint has weight 0. It is ejected after consecutive errors, or when it has
  * many more errors than the others. The limit is a third of the endpoints, but at least one, and never the last. Beyond
  * that all are used again, which is called `panic`. Isolated errors do not make an endpoint appear faster, and reduce
  * its weight in proportion to their rate.

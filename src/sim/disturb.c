@@ -1,8 +1,8 @@
 #include "sim/disturb.h"
 
-#include "sim/reach.h"
 #include "sim/sim_leases.h"
 #include "sim/sim_view.h"
+#include "sim/site.h"
 
 #define HANGUP 1 /* tells of new values, and ends nothing */
 

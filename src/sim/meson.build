@@ -21,7 +21,6 @@ kith_sim = static_library(
         'net.c',
         'plan.c',
         'race.c',
-        'reach.c',
         'script.c',
         'sim_alerts.c',
         'sim_data_dirs.c',

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "control/catalog/voters.h"
 #include "control/host/launch.h"
-#include "sim/reach.h"
+#include "sim/site.h"
 
 #include <string.h>
 

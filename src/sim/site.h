@@ -93,7 +93,6 @@ struct disk *site_disk(struct site *s);
 struct sim_procs *site_procs(struct site *s);
 const struct peer *site_peer(const struct site *s); /* NULL: no daemon */
 const struct ulid *site_node(const struct site *s);
-const char *site_addr(const struct site *s); /* of its services */
 
 /* It was to be woken now. False: it has no need of it any more, and will be when it does. */
 bool site_wakes(struct site *s, kith_time now_us);
@@ -103,5 +102,8 @@ void site_event(struct site *s, struct event *event, kith_time now_us);
 void site_frame(struct site *s, const struct net_arrival *a, struct bytes frame, kith_time now_us);
 void site_request(struct site *s, uint64_t route, struct bytes frame,
                   kith_time now_us); /* from the operator */
+
+/* Both hosts have power, and no partition holds back frames between them in either direction. */
+bool reach_hosts(const struct site_world *w, uint32_t a, uint32_t b);
 
 #endif

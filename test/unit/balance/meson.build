@@ -1,1 +1,1 @@
-unit_modules = ['budget', 'draw', 'ledger', 'pace', 'standing']
+unit_modules = ['budget', 'draw', 'ledger', 'endpoint_stats']

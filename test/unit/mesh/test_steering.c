@@ -1,6 +1,6 @@
 #include "mesh/steering.h"
 
-#include "balance/standing.h"
+#include "balance/endpoint_stats.h"
 #include "base/rng.h"
 #include "mesh/canaries.h"
 #include "mesh/canary_analysis.h"

@@ -1,5 +1,11 @@
-#ifndef KITH_BALANCE_PACE_H
-#define KITH_BALANCE_PACE_H
+#ifndef KITH_BALANCE_ENDPOINT_STATS_H
+#define KITH_BALANCE_ENDPOINT_STATS_H
+/* What a client learns about one endpoint from its responses: a latency estimate, and a circuit breaker. */
+#include <stdbool.h>
+#include <stdint.h>
+
+/* ---- latency ---- */
+
 /*
  * An endpoint's latency estimate ("pace"), from its recent requests: the peak EWMA of Twitter's Finagle. A sample above
  * the average replaces it immediately. Lower samples, and the passing of time, reduce it with a half-life of
@@ -9,8 +15,6 @@
  * its timestamp. Times are 32-bit milliseconds of any clock. After 49 days without a request an old average may appear
  * recent, which costs one wrong choice.
  */
-#include <stdbool.h>
-#include <stdint.h>
 
 #define PACE_HALF_MS 7000
 #define PACE_ERROR_US                                                                              \
@@ -60,6 +64,37 @@ static inline uint64_t pace_cost(uint64_t pace, uint32_t now_ms, uint32_t in_fli
     if (weight == PACE_WEIGHT)
         return cost; /* a division costs more than all else here */
     return weight == 0 ? UINT64_MAX : cost * PACE_WEIGHT / weight;
+}
+
+/* ---- circuit breaker ---- */
+
+/*
+ * The circuit breaker of one endpoint. After STANDING_ERRORS consecutive errors the endpoint is ejected for
+ * STANDING_OUT_MS. Each further ejection is that much longer, up to STANDING_OUT_MAX_MS. After an ejection the breaker
+ * is half-open: one error ejects the endpoint again, and one good response restores it. The count of ejections is reset
+ * after STANDING_OUT_MAX_MS of good behaviour.
+ *
+ * A standing is one word, so that threads can update it without a lock. 0 is an unknown endpoint. Times are as for
+ * a pace.
+ */
+
+#define STANDING_ERRORS     5
+#define STANDING_OUT_MS     5000
+#define STANDING_OUT_MAX_MS 300000
+
+uint64_t standing_after(uint64_t standing, uint32_t now_ms, bool good);
+
+/* The word: until when it is or was out (32 bits), how often it was (16), errors in a row (16). */
+#define STANDING_TIMES_AT  32
+#define STANDING_ERRORS_AT 48
+#define STANDING_PART      UINT64_C(0xffff)
+
+static inline bool standing_is_out(uint64_t standing, uint32_t now_ms)
+{
+    uint32_t left_ms = (uint32_t)standing - now_ms;
+
+    return (standing >> STANDING_TIMES_AT & STANDING_PART) != 0 && left_ms != 0 &&
+           left_ms <= STANDING_OUT_MAX_MS;
 }
 
 #endif
