@@ -48,8 +48,8 @@ scale: {min: 1, max: %(max)d, by: requests}
 
 
 @contextlib.contextmanager
-def ingress_host(net: str) -> Iterator[Peer]:
-    with Cluster(1, net=net) as cluster:
+def ingress_host() -> Iterator[Peer]:
+    with Cluster(1) as cluster:
         provide_haproxy(cluster.folder)
         cluster.start("--ingress", "%s:%d" % (cluster.address(1), PORT))
         cluster.wait_alive(60)
@@ -117,7 +117,7 @@ def counts_after_step(peer: Peer) -> Iterator[tuple[float, int]]:
 def scale_step(rows: Rows) -> None:
     """Takes from 90 s, if the count does not overshoot, to 7 minutes."""
     peak, enough_s, settled_s = 0, None, None
-    with ingress_host("127.56.1") as peer:
+    with ingress_host() as peer:
         for seconds, now in counts_after_step(peer):
             peak = max(peak, now)
             if enough_s is None and now >= NEEDED:

@@ -8,10 +8,13 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 import time
+
+from addresses import loopback_net
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 POLL_S = 0.02
@@ -53,6 +56,11 @@ def expect(what, found, wanted):
     """Failed when it was not."""
     if found != wanted:
         raise Failed("%s: %r, not %r" % (what, found, wanted))
+
+
+def has_private_networks():
+    """Whether a kithd has set them up in this network namespace, with its routes and firewall rules."""
+    return any(name == "kith0" for _, name in socket.if_nameindex())
 
 
 class Peer:
@@ -145,11 +153,11 @@ class Peer:
 
 
 class Cluster:
-    """Peers 1..n on 127.NET.SUB.number. Use as a context: everything is stopped at its end."""
+    """Peers 1..n on NET.number, by default in a loopback network of their own. Use as a context: everything is stopped at its end."""
 
-    def __init__(self, peers, build=None, net="127.0.0", secure=True, keep=False):
+    def __init__(self, peers, build=None, net=None, secure=True, keep=False):
         self.build = build or os.environ.get("KITH_BUILD") or os.path.join(ROOT, "build")
-        self.net = net
+        self.net = net or loopback_net()
         self.secure = secure
         self.keep = keep
         self.folder = tempfile.mkdtemp(prefix="kith-")
@@ -157,6 +165,7 @@ class Cluster:
         self.operator = os.path.join(self.folder, "operator")
         self.tokens = {}
         self.founded = False
+        self.had_private_networks = has_private_networks()
         self.peers = [Peer(self, n) for n in range(1, peers + 1)]
 
     def __enter__(self):
@@ -170,6 +179,8 @@ class Cluster:
             shutil.rmtree(self.folder, ignore_errors=True)
         elif kind is not None:
             self.show_logs()
+        if kind is None and has_private_networks() and not self.had_private_networks:
+            raise Failed("a test has changed this machine's network: use NetworkedCluster, or `network_mode: host`")
 
     def show_logs(self, lines=15):
         for peer in self.peers:

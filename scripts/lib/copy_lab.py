@@ -214,7 +214,7 @@ class DiskHost(Peer):
 class CopyCluster(Cluster):
     """`disks` has the size and file system of each host's disk; the default is 12G of ext4. `lacks` is as in DiskHost."""
 
-    def __init__(self, peers: int, net: str, disks: dict[int, tuple[str, str]] | None = None,
+    def __init__(self, peers: int, net: str | None = None, disks: dict[int, tuple[str, str]] | None = None,
                  lacks: dict[int, str] | None = None) -> None:
         isolate_mounts()
         super().__init__(peers, net=net)

@@ -12,7 +12,7 @@ SERVICE = "service: sleeper\ncount: 2\nrun: {exec: [/usr/bin/sleep, '1000']}\n"
 
 def clean_at_the_end():
     """kithd under valgrind: nothing lost, no invalid access, after a join, a service and SIGTERM."""
-    with Cluster(2, net="127.5.1") as cluster:
+    with Cluster(2) as cluster:
         first, second = cluster.peers
         wrapper = os.path.join(cluster.folder, "kithd")
         report = os.path.join(cluster.folder, "valgrind.txt")
@@ -42,6 +42,6 @@ def clean_at_the_end():
 
 if __name__ == "__main__":
     if subprocess.run(["which", "valgrind"], capture_output=True, check=False).returncode != 0:
-        print("no valgrind: run scripts/setup test")
+        print("no valgrind: run scripts/setup long")
         sys.exit(2)
     sys.exit(story(clean_at_the_end))

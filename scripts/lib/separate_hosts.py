@@ -28,12 +28,12 @@ class SeparateHost(Peer):
 class SeparateHosts(Cluster):
     """On a shared file system the receiver's sync would write out the sender's pages, and hide a lost write."""
 
-    def __init__(self, peers: int, net: str) -> None:
+    def __init__(self, peers: int) -> None:
         if os.getuid() != 0 or not shutil.which("rsync") or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
             raise Skipped("it needs root, mount namespaces and rsync")
         if subprocess.run(["mount", "--make-rprivate", "/"], check=False, capture_output=True).returncode:
             raise Skipped("mounts cannot be made private here, as in a chroot")
-        super().__init__(peers, net=net)
+        super().__init__(peers)
         self.peers: list[Any] = [SeparateHost(self, n) for n in range(1, peers + 1)]
         self.writer = shutil.copy(os.path.join(ROOT, "test/cluster/moved_database.py"), self.folder)
         with open("/etc/passwd", encoding="utf-8") as file:

@@ -12,13 +12,14 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from bench_messages import cached, start_redis  # noqa: E402
 from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched, from_npm  # noqa: E402
 from nats import Nats, with_program  # noqa: E402
 
-NET = "127.8.43"
-PLAIN_NET = "127.0.227"
+NET = loopback_net()
+PLAIN_NET = loopback_net()
 
 
 def it_runs_on_one_host(cluster):

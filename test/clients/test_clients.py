@@ -11,11 +11,12 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import ROOT, Cluster, expect, on, story, wait  # noqa: E402
 from fetch import fetched, from_npm  # noqa: E402
 from web import PORT, get  # noqa: E402
 
-NET = "127.8.41"
+NET = loopback_net()
 MODULES = ["consul", "@creditkarma/consul-client", "resilient", "resilient-consul", "@logzio-node-toolbox/consul"]
 DEBIAN = ["patroni", "postgresql-15", "postgresql-client-15", "libpq5", "python3-psycopg2", "python3-prettytable", "python3-cdiff",
           "python3-click", "python3-dateutil", "python3-psutil", "python3-six", "python3-wcwidth", "libllvm14"]

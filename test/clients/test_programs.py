@@ -11,12 +11,13 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
 from fetch import from_conda  # noqa: E402
 from foreign import Foreign  # noqa: E402
 from web import PORT, get, put  # noqa: E402
 
-NET = "127.8.42"
+NET = loopback_net()
 RULE = " || ".join(["Host(`shop.example`)"] + ["Host(`shop%d.example`)" % i for i in range(20)])
 
 

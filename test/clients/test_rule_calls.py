@@ -11,10 +11,11 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from nats import Nats, with_program  # noqa: E402
 
-NET = "127.0.233"
+NET = loopback_net()
 
 SERVICES = """
 service: slow

@@ -19,10 +19,11 @@ import time
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 from nats import Nats, Refused, is_acknowledgement, monitor_url, server_program, with_program  # noqa: E402
 
-NET = "127.2.72"
+NET = loopback_net()
 KILLS = int(os.environ.get("KITH_KILLS", "30"))
 DISK_MIB = 400
 PAST = 3000  # messages, of which a pipe holds few

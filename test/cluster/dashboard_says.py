@@ -259,7 +259,7 @@ STORY = (
 
 
 def main():
-    with Browser() as b, Cluster(3, net="127.9.3") as cluster:
+    with Browser() as b, Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         apply(cluster.peers[0], SHOP)

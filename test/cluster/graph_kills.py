@@ -186,7 +186,7 @@ def go_down_in_order(cluster):
 
 def main():
     specs()  # fetches the programs
-    with Cluster(3, net="127.0.216") as cluster:
+    with Cluster(3) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, come_up_in_order, outlast_kills, leave_nothing_behind, go_down_in_order))
 

@@ -7,11 +7,12 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Skipped, expect, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from test_access import write  # noqa: E402
 
-NET = "127.38.2"
+NET = loopback_net()
 ADDRESS = NET + ".250:9093"
 RULES = """defaults: off
 rules:

@@ -80,7 +80,7 @@ def the_examples_report_errors(cluster):
 
 def main():
     modules = node_modules()
-    with Cluster(2, net="127.38.1") as cluster:
+    with Cluster(2) as cluster:
         cluster.checkout = os.path.join(cluster.folder, "checkout")
         examples = shutil.copytree(os.path.join(ROOT, EXAMPLES), os.path.join(cluster.checkout, EXAMPLES),
                                    ignore=shutil.ignore_patterns("node_modules"))

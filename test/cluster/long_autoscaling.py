@@ -69,7 +69,7 @@ def a_start_is_no_load(peer):
 
 def main():
     cases = a_step_does_not_overshoot, open_streams_are_load, a_start_is_no_load
-    with ingress_host("127.56.3") as peer, concurrent.futures.ThreadPoolExecutor() as pool:
+    with ingress_host() as peer, concurrent.futures.ThreadPoolExecutor() as pool:
         running = [(case, pool.submit(case, peer)) for case in cases]
         return story(*(functools.wraps(case)(lambda future=future: future.result()) for case, future in running))
 

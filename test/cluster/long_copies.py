@@ -181,7 +181,7 @@ def a_removed_volume_leaves_nothing(cluster):
 
 
 def main():
-    with CopyCluster(3, net="127.2.191") as cluster:
+    with CopyCluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, a_service_gets_copies, a_move_loses_nothing, a_restart_of_the_daemon_stops_nothing,

@@ -216,7 +216,7 @@ STEPS = (a_running_process_gets_copies, other_users_reach_nothing, it_stays_one_
 
 
 def main():
-    with CopyCluster(3, net="127.2.187") as cluster:
+    with CopyCluster(3) as cluster:
         os.chmod(cluster.folder, 0o711)
         cluster.start().wait_alive(60)
         return story(*on(cluster, *STEPS))

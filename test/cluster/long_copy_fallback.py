@@ -25,9 +25,9 @@ PLAIN = "btrfs-progs"
 
 
 @contextlib.contextmanager
-def hosts(net: str, *lacks: str) -> Iterator[CopyCluster]:
+def hosts(*lacks: str) -> Iterator[CopyCluster]:
     """The volume db is on the first."""
-    with CopyCluster(len(lacks), net=net, lacks=dict(enumerate(lacks, 1))) as cluster:
+    with CopyCluster(len(lacks), lacks=dict(enumerate(lacks, 1))) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         cluster.run("volume", "create", "db", "--host", "h1")
@@ -122,14 +122,14 @@ def copy_both_ways(cluster: CopyCluster) -> None:
 
 def mixed_pairs_keep_everything() -> None:
     """Contents, owners, links, attributes and the label go from btrfs to a plain pool, and back."""
-    with hosts("127.2.211", "", PLAIN) as cluster:
+    with hosts("", PLAIN) as cluster:
         copy_both_ways(cluster)
         expect("the fallback", cluster.volume("db")["fallback"], ["h2: btrfs-progs is not installed"])
 
 
 def btrfs_pairs_keep_everything() -> None:
     """The same holds for `btrfs send`."""
-    with hosts("127.2.212", "", "") as cluster:
+    with hosts("", "") as cluster:
         copy_both_ways(cluster)
         expect("the fallback", cluster.volume("db")["fallback"], [])
 
@@ -142,7 +142,7 @@ def stops_of(cluster: CopyCluster) -> int:
 
 def plain_pairs_keep_everything() -> None:
     """The same holds for two plain pools. An idle volume is not paused, and its copies share their files. Empty pools go."""
-    with hosts("127.2.213", PLAIN, PLAIN) as cluster:
+    with hosts(PLAIN, PLAIN) as cluster:
         copy_both_ways(cluster)
         for _ in range(4):
             cluster.await_pass("db")
@@ -167,7 +167,7 @@ def plain_pairs_keep_everything() -> None:
 
 def postgres_survives_power_losses() -> None:
     """PostgreSQL fails over automatically between plain pools, with right sums and everything up to the last pass."""
-    with hosts("127.2.214", PLAIN, "loop", PLAIN) as cluster:
+    with hosts(PLAIN, "loop", PLAIN) as cluster:
         bank = cluster.bank("db", "postgres")
         cluster.deploy(bank, data={"copies": 1, "every": "2s", "max_loss": "5m"})
         for number in (1, 2):
@@ -221,7 +221,7 @@ def is_sound(snapshot: str, volume: str) -> bool:
 
 def killed_passes_leave_only_complete_copies() -> None:
     """Either side is killed in a pass, also during the pause. The database goes on, and every snapshot has right sums."""
-    with hosts("127.2.215", PLAIN, PLAIN) as cluster:
+    with hosts(PLAIN, PLAIN) as cluster:
         bank, (home, standby) = cluster.bank("db"), cluster.peers
         cluster.deploy(bank, data=COPIES)
         writer = bank.await_writer(1)
@@ -239,14 +239,14 @@ def killed_passes_leave_only_complete_copies() -> None:
 
 def snapshots_work_in_plain_pools() -> None:
     """Snapshots, rollbacks with data and clones work as they do on btrfs."""
-    with hosts("127.2.216", PLAIN, "loop") as cluster:
+    with hosts(PLAIN, "loop") as cluster:
         for step in test_snapshots.STEPS:
             step(cluster)
 
 
 def data_directories_work_in_plain_pools() -> None:
     """Data directories get and lose copies, fail over, and are restored from a backup as they do on btrfs."""
-    with CopyCluster(3, net="127.2.221", lacks={1: PLAIN, 2: PLAIN, 3: PLAIN}) as cluster:
+    with CopyCluster(3, lacks={1: PLAIN, 2: PLAIN, 3: PLAIN}) as cluster:
         cluster.start().wait_alive(60)
         for step in long_copy_directories.STEPS:
             step(cluster)
@@ -254,7 +254,7 @@ def data_directories_work_in_plain_pools() -> None:
 
 def a_process_fails_over_without_root() -> None:
     """SQLite in a data directory continues as the user of another host's kithd, and moves back without a loss."""
-    with CopyCluster(3, net="127.2.222", lacks={1: "root", 2: "root", 3: "root"}) as cluster:
+    with CopyCluster(3, lacks={1: "root", 2: "root", 3: "root"}) as cluster:
         cluster.start().wait_alive(60)
         bank = cluster.bank("db")
         cluster.run("apply", cluster.service_file({key: value for key, value in bank.process(data=COPIES).items() if key != "user"}))
@@ -273,7 +273,7 @@ def a_process_fails_over_without_root() -> None:
 
 def hosts_without_root_copy_their_own_files() -> None:
     """Each keeps the files as its own user, also those in a read-only directory."""
-    with hosts("127.2.217", "root", "root") as cluster:
+    with hosts("root", "root") as cluster:
         home, standby = cluster.peers
         deploy_idle(cluster)
         cluster.await_pass("db")
@@ -290,7 +290,7 @@ def hosts_without_root_copy_their_own_files() -> None:
 
 def a_standby_without_root_refuses_other_owners() -> None:
     """It holds no copy and says why, and the service goes on."""
-    with hosts("127.2.218", "", "root") as cluster:
+    with hosts("", "root") as cluster:
         bank = cluster.bank("db")
         cluster.deploy(bank, data=COPIES)
         cluster.await_volume("db", "the reason", lambda v: "cannot keep the owners" in v["problem"])
@@ -301,7 +301,7 @@ def a_standby_without_root_refuses_other_owners() -> None:
 
 def a_standby_with_root_refuses_a_host_without() -> None:
     """Its services could not write to the files, so it holds no copy and says why."""
-    with hosts("127.2.223", "root", "") as cluster:
+    with hosts("root", "") as cluster:
         deploy_idle(cluster)
         cluster.await_volume("db", "the reason", lambda v: "would have the wrong owner" in v["problem"])
         expect("copies", cluster.peers[1].in_pool("*/snap/*"), [])
@@ -309,7 +309,7 @@ def a_standby_with_root_refuses_a_host_without() -> None:
 
 def a_writer_that_is_not_paused_is_noticed() -> None:
     """No snapshot is taken while a process outside of the services writes. Passes continue when it has ended."""
-    with hosts("127.2.224", PLAIN, PLAIN) as cluster:
+    with hosts(PLAIN, PLAIN) as cluster:
         deploy_idle(cluster)
         cluster.await_pass("db")
         with subprocess.Popen(["sh", "-c", 'while :; do echo > "$0/file"; sleep 0.01; done', cluster.files("db")]) as writer:
@@ -323,7 +323,7 @@ def a_writer_that_is_not_paused_is_noticed() -> None:
 
 def a_lost_image_is_not_replaced() -> None:
     """A standby that has lost its image and btrfs-progs creates no plain pool, and continues when the image is back."""
-    with hosts("127.2.220", "", "") as cluster:
+    with hosts("", "") as cluster:
         standby = cluster.peers[1]
         deploy_idle(cluster)
         cluster.await_pass("db")

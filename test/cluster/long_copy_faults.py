@@ -37,7 +37,7 @@ def fill(peer, left_mib):
 
 def two_hosts_take_one_command():
     """A dead standby stops nothing, and a dead host is replaced by `kith volume promote`. One disk is btrfs, and needs no image."""
-    with CopyCluster(2, net="127.2.192", disks={2: ("4G", "btrfs")}) as cluster:
+    with CopyCluster(2, disks={2: ("4G", "btrfs")}) as cluster:
         bank, (first, second) = start(cluster, data=COPIES), cluster.peers
         cluster.await_protected("db", "manual")
         expect("an image on btrfs", os.path.exists(second.pool + ".img"), False)
@@ -63,7 +63,7 @@ def two_hosts_take_one_command():
 
 def one_host_has_no_standby():
     """The service runs, and the volume says why it has no copy. A lost pool is reported, and not created again."""
-    with CopyCluster(1, net="127.2.193") as cluster:
+    with CopyCluster(1) as cluster:
         bank, [host] = start(cluster, data=COPIES), cluster.peers
         await_problem(cluster, "no other host can be a standby")
         expect_commits(bank, 1)
@@ -78,7 +78,7 @@ def one_host_has_no_standby():
 
 def full_disks_are_reported():
     """Without room for a pool, on the host or on the standby, the service goes on. Copies begin when there is room."""
-    with CopyCluster(2, net="127.2.194", disks={1: ("3G", "ext4"), 2: ("3G", "ext4")}) as cluster:
+    with CopyCluster(2, disks={1: ("3G", "ext4"), 2: ("3G", "ext4")}) as cluster:
         bank, (first, second) = start(cluster), cluster.peers
         fill(first, 500)
         fill(second, 500)

@@ -190,7 +190,7 @@ def measure(daemon, route, usual, make):
 def by_services(readers, samples, count):
     """The least count of each reading route, at three numbers of services. Each query differs, so that no cache responds."""
     counts = {route: [] for route in readers}
-    with Cluster(1, build=RELEASE, net="127.8.75") as cluster:
+    with Cluster(1, build=RELEASE) as cluster:
         daemon = Daemon(cluster)
         for n in (45, 90, 495):  # the daemon keeps about 35 specifications decoded, so fewer services are cheaper each
             services = each(n, "---\nservice: s@\ncount: 0\nrun: {exec: [a]}\n")
@@ -218,7 +218,7 @@ def readers_are_linear_in_services():
 
 def measure_all(cases):
     """On a new daemon. Each case is a route, a name, the usual size and a function from a size to a request."""
-    with Cluster(1, build=RELEASE, net="127.8.74") as cluster:
+    with Cluster(1, build=RELEASE) as cluster:
         daemon = Daemon(cluster)
         counted = [("%s: %s" % (route, name), measure(daemon, route, usual, make)) for route, name, usual, make in cases]
     return [(ratio(counts, ROUTE_NOISE), name, counts) for name, counts in counted]

@@ -36,7 +36,7 @@ def every_acknowledged_write_arrives(cluster):
 
 
 def main():
-    with SeparateHosts(3, net="127.2.144") as cluster:
+    with SeparateHosts(3) as cluster:
         cluster.start()
         cluster.wait_alive(30)
         return story(*on(cluster, every_acknowledged_write_arrives))

@@ -24,9 +24,10 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import images  # noqa: E402
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
 
-NET = "127.2.163"
+NET = loopback_net()
 REGISTRY = NET + ".200:5000"
 CLONE_NEWNS = 0x20000
 MIB = 1 << 20
@@ -408,7 +409,7 @@ def upgrade_from_436b2a3(cluster):
     release = os.environ.get("KITH_436B2A3")
     if not release:
         raise Skipped("$KITH_436B2A3 is not set")
-    with Cluster(1, build=release, net="127.2.164") as old:
+    with Cluster(1, build=release) as old:
         peer = old.peers[0]
         store = Store(cluster, peer.data)
         reference = pushed(cluster, store, "old", [images.layer({}), tar(file("word", b"unpacked whole"))])

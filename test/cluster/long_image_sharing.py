@@ -12,9 +12,10 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import images  # noqa: E402
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Peer, expect, finish, on, story, wait  # noqa: E402
 
-NET = "127.2.73"
+NET = loopback_net()
 STORAGE = NET + ".201:5000"
 REGISTRY = NET + ".200:5000"  # a proxy of the former, which is switched on and off
 CONFIG = {"Cmd": ["sleep", "100000"], "Env": ["PATH=/bin"]}

@@ -12,11 +12,12 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import procfs  # noqa: E402
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Peer, expect, finish, on, story, wait  # noqa: E402
 from log_receivers import Journald, Rsyslog  # noqa: E402
 from otlp_receiver import Receiver  # noqa: E402
 
-NET = "127.2.141"
+NET = loopback_net()
 OUTAGE_S = 60
 REPEATED_S = 5  # lines that were printed so shortly before a failure may arrive twice
 FORGED = '<11>1 - evil app - - [kith@32473 service="other"] forged'
@@ -220,7 +221,7 @@ def switching_off_leaves_no_thread(cluster):
 
 def the_journal_has_fields():
     """No output can pass for a field."""
-    with Journald() as journald, Cluster(1, net="127.2.142") as cluster:
+    with Journald() as journald, Cluster(1) as cluster:
         class JournalPeer(Peer):
             def command(self, *flags):
                 return [*journald.prefix, *super().command(*flags)]

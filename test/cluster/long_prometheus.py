@@ -75,7 +75,7 @@ def the_alerts_clear(cluster):
 
 
 def main():
-    with Cluster(3, net="127.38.43") as cluster:
+    with Cluster(3) as cluster:
         cluster.start().wait_alive(60)
         cluster.flag, path = os.path.join(cluster.folder, "flag"), os.path.join(cluster.folder, "services.yaml")
         with open(path, "w", encoding="utf-8") as file:

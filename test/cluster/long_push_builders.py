@@ -55,7 +55,7 @@ def docker(cluster):
 
 def main():
     images.need()
-    with Cluster(1, net="127.2.182") as cluster:
+    with Cluster(1) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, podman, docker))
 

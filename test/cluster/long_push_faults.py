@@ -66,7 +66,7 @@ class SmallPeer(Peer):
 
 def a_full_disk_stops_only_the_push(_):
     """An image that does not fit is refused before or after it is sent, frees its space, and the service goes on."""
-    with Cluster(1, net="127.2.181") as cluster:
+    with Cluster(1) as cluster:
         cluster.peers = [SmallPeer(cluster, 1)]
         cluster.start().wait_alive(60)
         w = Workstation(cluster, "full")
@@ -102,7 +102,7 @@ def the_second_copy_survives_the_first_host(cluster):
 
 def main():
     images.need()
-    with Cluster(3, net="127.2.186") as cluster:
+    with Cluster(3) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, transfers_resume, a_full_disk_stops_only_the_push, the_second_copy_survives_the_first_host))
 

@@ -184,7 +184,7 @@ def its_memory_stays(peer, b):
 
 
 def main():
-    with Browser() as b, Cluster(1, net="127.9.2") as cluster:
+    with Browser() as b, Cluster(1) as cluster:
         peer = cluster.peers[0].start()
         cluster.wait_alive(60)
         register(peer)

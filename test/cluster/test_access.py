@@ -339,7 +339,7 @@ def too_many_requests_are_told_to_wait(cluster):
 
 
 def main():
-    with Cluster(2, net="127.0.204") as cluster:
+    with Cluster(2) as cluster:
         cluster.start().wait_alive(60)
         cluster.peers[0].kith("apply", write(cluster, "services.yaml", SERVICES), "--wait", timeout=90)
         return story(*on(cluster, each_cell_is_as_the_model_says, the_peers_own_token_and_keys_have_their_roles,

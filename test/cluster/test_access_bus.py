@@ -224,7 +224,7 @@ def rights_end_for_connections_that_stand(cluster):
 
 def main():
     server = fetched(["nats-server"], "usr/sbin/nats-server")
-    with Cluster(1, net="127.0.225") as cluster:
+    with Cluster(1) as cluster:
         peer = cluster.start().peers[0]
         cluster.wait_alive(60)
         peer.kith("apply", write(cluster, "services.yaml", SERVICES % for_services(server, cluster.folder)), "--wait", timeout=90)

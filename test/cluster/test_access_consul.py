@@ -17,11 +17,12 @@ import urllib.request
 import uuid
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story  # noqa: E402
 from test_access import ask, owner, write  # noqa: E402
 from web import PORT  # noqa: E402
 
-NET = "127.0.205"
+NET = loopback_net()
 KEYS = ["a", "a/", "a/b", "a/b/", "a/b/c", "a/bc", "b"]
 
 

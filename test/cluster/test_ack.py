@@ -23,7 +23,7 @@ def names(peer):
 
 def on_the_disks_of_others():
     """Acknowledged with --ack all, the command outlives the peer that took it and a kill of all others."""
-    with Cluster(3, net="127.3.3") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, *others = cluster.peers
@@ -53,7 +53,7 @@ def on_the_disks_of_others():
 
 def who_is_missing():
     """A stopped peer is named after --timeout; a majority does without it; and it hears of all when it goes on."""
-    with Cluster(3, net="127.3.4") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, _, stopped = cluster.peers
@@ -75,7 +75,7 @@ def known(peer):
 
 def who_is_forgotten():
     """kith forget --ack: on the disks of all who live; a stopped peer is named, and the command stays done."""
-    with Cluster(5, net="127.2.67") as cluster:
+    with Cluster(5) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, _, third = living = cluster.peers[:3]

@@ -8,10 +8,11 @@ import sys
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Peer, Skipped, expect, finish, on, story, wait  # noqa: E402
 from web import get, put, url, curl  # noqa: E402
 
-NET = "127.3.43"
+NET = loopback_net()
 RULES = """rules:
   - name: gone
     when: member/*/gone > 0

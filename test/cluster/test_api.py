@@ -767,7 +767,7 @@ def the_rest_of_the_document_was_asked(cluster):
     expect("targets", call(peer, "GET", "/prometheus?service=web")[0], 200)
     expect("history", call(peer, "GET", "/history?series=host/cpu&from=1m&forecast=true")[0], 200)
     expect("figures", call(peer, "POST", "/figures", {"service": "own", "requests": 5})[0], 200)
-    expect("joined", call(peer, "POST", "/join", {"addr": "127.2.69.1"})[0], 200)
+    expect("joined", call(peer, "POST", "/join", {"addr": peer.addr})[0], 200)
     expect("data", get(peer, "/services/web/data"), [])
     expect("no such data", call(peer, "DELETE", "/services/web/data/01M7Z0HGBWPFX2XEMCVK5DT8PA")[0], 404)
     expect("no bridges", get(peer, "/bridges"), [])
@@ -828,7 +828,7 @@ def hosts_leave_and_are_forgotten(cluster):
 
 
 def main():
-    with Cluster(3, net="127.2.69", secure=False) as cluster:
+    with Cluster(3, secure=False) as cluster:
         for peer in cluster.peers:
             peer.start("--insecure", *(["--tag", "zone=eu"] if peer.number == 1 else []))
         cluster.wait_alive(60)

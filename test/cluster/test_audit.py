@@ -146,7 +146,7 @@ def heads_of(holder, peer):
 
 
 def main():
-    with Cluster(2, net="127.0.210") as cluster:
+    with Cluster(2) as cluster:
         cluster.start().wait_alive(60)
         slow = [a_folder_that_was_put_back_is_an_alert] if os.environ.get("KITH_WHOLE") else []
         return story(*on(cluster, every_door_has_its_line, an_export_is_verified_without_a_peer, what_was_answered_outlives_a_crash, *slow))

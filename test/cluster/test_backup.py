@@ -36,7 +36,7 @@ def forget_registry(peer):
 
 def of_a_lost_cluster():
     """Backed up under load, everything lost, restored on new hosts: services run again, what hosts had said is not believed."""
-    with Cluster(2, net="127.3.6") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first = cluster.peers[0]
@@ -73,7 +73,7 @@ def of_a_lost_cluster():
 
 def into_a_living_cluster():
     """A peer comes back with an old backup: what was deleted stays deleted, what was changed stays changed."""
-    with Cluster(3, net="127.3.7") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, second, third = cluster.peers

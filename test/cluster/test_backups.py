@@ -74,7 +74,7 @@ def nothing_stays_without_the_key(lab):
 
 
 def main():
-    with Cluster(2, net="127.3.61") as cluster:
+    with Cluster(2) as cluster:
         lab = Backups(cluster)
         cluster.start().wait_alive(60)
         return story(*on(lab, wrong_input_is_refused, a_backup_is_of_one_instant, a_restore_goes_back_in_time,

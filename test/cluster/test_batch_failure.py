@@ -29,7 +29,7 @@ def a_passed_deadline_has_its_reason(cluster):
 
 
 def main():
-    with Cluster(1, net="127.56.6") as cluster:
+    with Cluster(1) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, a_missing_program_fails_at_once, a_passed_deadline_has_its_reason))
 

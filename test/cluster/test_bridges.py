@@ -8,10 +8,11 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
 from web import curl, get, url  # noqa: E402
 
-EU, US = "127.8.61", "127.8.62"
+EU, US = loopback_net(), loopback_net()
 FOUND_S = 5       # from the second command until the other side's service is found by everything
 CHANGED_S = 2     # until a change of it is seen
 REPLACED_S = 3    # until another gateway sends
@@ -84,17 +85,17 @@ def wrong_input_is_named(sides):
 
 def two_commands_join_two_clusters(sides):
     """two commands, and the other side's service is found by everything within 5 s"""
-    register(sides.eu.peers[0], "api", "127.8.61.80", 8080)
-    register(sides.eu.peers[1], "secret", "127.8.61.81", 8080)
-    register(sides.us.peers[0], "api", "127.8.62.80", 8080)
+    register(sides.eu.peers[0], "api", EU + ".80", 8080)
+    register(sides.eu.peers[1], "secret", EU + ".81", 8080)
+    register(sides.us.peers[0], "api", US + ".80", 8080)
     with open(sides.token, "w", encoding="ascii") as file:
         file.write(sides.eu.peers[0].kith("bridge", "new", "us", "--export", "api"))
     began = time.monotonic()
     sides.us.peers[1].kith("bridge", "join", sides.token)
-    wait("all ways find it", lambda: addresses(sides.us.peers[0], "api@eu") == ["127.8.61.80"], FOUND_S)
-    wait("all ways find it", lambda: answers_everywhere(sides.us.peers[0], "127.8.61.80"), FOUND_S)
+    wait("all ways find it", lambda: addresses(sides.us.peers[0], "api@eu") == [EU + ".80"], FOUND_S)
+    wait("all ways find it", lambda: answers_everywhere(sides.us.peers[0], EU + ".80"), FOUND_S)
     print("found after %.2f s" % (time.monotonic() - began))
-    expect("its own", addresses(sides.us.peers[0], "api"), ["127.8.62.80"])
+    expect("its own", addresses(sides.us.peers[0], "api"), [US + ".80"])
     expect("not exported", addresses(sides.us.peers[0], "secret@eu"), None)
     expect("nothing the other way", addresses(sides.eu.peers[0], "api@us"), None)
 
@@ -107,7 +108,7 @@ def others_see_it_as_another_datacenter(sides):
     expect("services here", sorted(text(peer, "/v1/catalog/services")), ["api", "consul"])
     entry = text(peer, "/v1/catalog/service/api?dc=eu")[0]
     expect("entry", [entry[k] for k in ("Datacenter", "ServiceName", "ServiceAddress", "ServicePort")],
-           ["eu", "api", "127.8.61.80", 8080])
+           ["eu", "api", EU + ".80", 8080])
     expect("no such datacenter", curl(url(peer, "/v1/catalog/service/api?dc=mars"))[0], 500)
     if dig(peer, "api.service.mars.kith") or not re.search("8080", " ".join(dig(peer, "api.service.eu.kith", "SRV"))):
         raise Failed("DNS says something else")
@@ -117,7 +118,7 @@ def changes_are_seen(sides):
     """a change is visible in the other cluster within 2 s"""
     took = []
     for number in range(10):
-        address = "127.8.61.%d" % (100 + number)
+        address = "%s.%d" % (EU, 100 + number)
         register(sides.eu.peers[number % 2], "api", address, 8080)
         began = time.monotonic()
         wait("it is seen", lambda a=address: a in (addresses(sides.us.peers[0], "api@eu") or []), CHANGED_S, poll_s=0.05)
@@ -330,9 +331,9 @@ def a_gateway_is_replaced(sides):
     victim = next(p for p in sides.us.peers if p.name == carriers[0])
     other = next(p for p in sides.us.peers if p is not victim and p.process)
     victim.kill()
-    register(sides.eu.peers[0], "api", "127.8.61.200", 8080)
+    register(sides.eu.peers[0], "api", EU + ".200", 8080)
     began = time.monotonic()
-    wait("it is seen", lambda: "127.8.61.200" in (addresses(other, "api@eu") or []), REPLACED_S, poll_s=0.05)
+    wait("it is seen", lambda: EU + ".200" in (addresses(other, "api@eu") or []), REPLACED_S, poll_s=0.05)
     print("another gateway sent after %.2f s" % (time.monotonic() - began))
     victim.start("--datacenter", "us")
     sides.us.wait_alive(20)

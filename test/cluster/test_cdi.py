@@ -105,7 +105,7 @@ def compose_requests(cluster):
 
 def main():
     images.need("runc", "skopeo", "umoci", "unshare")
-    with Cluster(2, net="127.2.74") as cluster:
+    with Cluster(2) as cluster:
         cluster.peers = [Host(cluster, n) for n in (1, 2)]
         cluster.layout = os.path.join(cluster.folder, "layout")
         images.write_image(cluster.layout, "plain", [images.layer({})], {"Cmd": ["sleep", "100000"], "Env": ["PATH=/bin"]})

@@ -77,7 +77,7 @@ def data_follow_a_rename_and_go_with_a_purge(cluster):
 
 
 def main():
-    with Cluster(3, net="127.0.212") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, a_batch_is_all_or_nothing, a_version_is_expected_once, data_follow_a_rename_and_go_with_a_purge))

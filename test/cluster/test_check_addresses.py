@@ -46,7 +46,7 @@ def main():
         with Namespaces(1, "10.84.24") as hosts:
             ip_batch(["addr add %s/32 dev lo" % address for address in ADDRESSES.values()], hosts.name(1))
             return os.spawnvpe(os.P_WAIT, "nsenter", hosts.command(1, [sys.executable, __file__]), {**os.environ, "KITH_INSIDE": "1"})
-    with Cluster(1, secure=False) as cluster:
+    with Cluster(1, net="127.0.0", secure=False) as cluster:
         with open(os.path.join(cluster.folder, "hosts"), "w", encoding="utf-8") as file:
             file.writelines("%s %s.example\n" % (address, name) for name, address in ADDRESSES.items())
         cluster.peers = [Host(cluster, 1)]

@@ -13,10 +13,12 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, on, story, wait  # noqa: E402
 from web import get, put  # noqa: E402
 
-ADDR, HTTP, GRPC, HTTPS = "127.8.31.100", 8099, 8098, 8097
+NET = loopback_net()
+ADDR, HTTP, GRPC, HTTPS = NET + ".100", 8099, 8098, 8097
 URL = "http://%s:%d" % (ADDR, HTTP)
 
 
@@ -44,7 +46,7 @@ class Pages(http.server.BaseHTTPRequestHandler):
         elif self.path == "/host":
             self.say(200, b"Host: " + self.headers["Host"].encode())
         elif self.path in ("/circle", "/go", "/away"):
-            self.say(302, Location={"/circle": "/circle", "/go": "/200", "/away": "http://127.8.31.99:1/"}[self.path])
+            self.say(302, Location={"/circle": "/circle", "/go": "/200", "/away": f"http://{NET}.99:1/"}[self.path])
         else:
             status = Pages.states.get(self.path) or int(self.path.strip("/"))
             self.say(status, b"said \xff " + (self.headers.get("X-Key") or "").encode())
@@ -174,7 +176,7 @@ def what_answers_badly_is_bounded(cluster):
     said = {"drip": "timed out", "circle": "redirected more than", "away": "--check-other-hosts"}
     wait("all say why", lambda: all(text in outputs(peer).get(i, "") for i, text in said.items()), 15)
     put(peer, "/v1/agent/service/deregister/bad")
-    for check, why in (({"HTTP": "http://127.8.31.99:1/"}, None), ({"HTTP": "http://192.0.2.1/"}, "--check-other-hosts"),
+    for check, why in (({"HTTP": f"http://{NET}.99:1/"}, None), ({"HTTP": "http://192.0.2.1/"}, "--check-other-hosts"),
                        ({"TCP": "host.example:1"}, "--check-other-hosts"), ({"HTTP": "http://u@%s/" % ADDR}, "HTTP must be a URL"),
                        ({"HTTP": "file:///etc/passwd"}, "HTTP must be a URL"), ({"Args": ["true"]}, "--check-scripts"), ({}, None)):
         status, text = register(peer, "no", {**check, **({"Interval": "1s"} if check else {})})
@@ -223,7 +225,7 @@ def main():
     server = http.server.ThreadingHTTPServer((ADDR, HTTP), Pages)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     listen_grpc()
-    with Cluster(3, net="127.8.31", secure=False) as cluster:
+    with Cluster(3, net=NET, secure=False) as cluster:
         for i, peer in enumerate(cluster.peers):
             peer.start("--insecure", *(["--check-scripts"] if i == 2 else []))
         cluster.wait_alive(60)

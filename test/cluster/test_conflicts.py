@@ -24,7 +24,7 @@ def change_alone(cluster, peer, number):
 
 def listed_and_undone():
     """Both values were acknowledged: one is in effect on all peers, `kith conflicts` shows the other, `kith undo` brings it back."""
-    with Cluster(2, net="127.3.9") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, second = cluster.peers

@@ -629,7 +629,7 @@ def members_are_forgotten_and_leave(cluster):
 
 
 def main():
-    with Cluster(3, net="127.8.4", secure=False) as cluster:
+    with Cluster(3, secure=False) as cluster:
         cluster.start("--insecure")
         cluster.wait_alive(60)
         wait("HTTP", lambda: all(len(get(p, "/api/v1/members")[0]) == 3 for p in cluster.peers), 20)

@@ -354,7 +354,7 @@ def maintenance_is_a_check_of_the_node(cluster):
 
 def a_joined_host_is_a_member_at_once():
     """agent/join responds when the member is there."""
-    with Cluster(2, net="127.56.7", secure=False) as cluster:
+    with Cluster(2, secure=False) as cluster:
         cluster.seeds = list
         first, second = cluster.start("--insecure").peers
         for peer in cluster.peers:
@@ -365,7 +365,7 @@ def a_joined_host_is_a_member_at_once():
 
 
 def main():
-    with Cluster(1, secure=False) as cluster:
+    with Cluster(1, net="127.0.0", secure=False) as cluster:
         cluster.start("--insecure", "--datacenter", DC, "--tag", "rack=7")
         wait("HTTP", lambda: get(cluster.peers[0], "/v1/agent/members")[0], 20)
         return story(*on(cluster, named("agent", AGENT), named("catalog", CATALOG), named("health", HEALTH),

@@ -42,7 +42,7 @@ def first_process(peer):
 
 def it_waits_for_what_others_leave():
     """What is left behind in the container ends there, and no zombie stays."""
-    with Cluster(1, net="127.2.11") as cluster:
+    with Cluster(1) as cluster:
         peer = cluster.peers[0]
         contain(peer)
         cluster.start()
@@ -57,7 +57,7 @@ def it_waits_for_what_others_leave():
 
 def its_end_is_a_leave():
     """SIGTERM, which is what container runtimes send: others take over before the container is gone."""
-    with Cluster(2, net="127.2.12") as cluster:
+    with Cluster(2) as cluster:
         goes, stays = cluster.peers  # the first one may found a cluster alone
         contain(goes)
         goes.start()

@@ -166,7 +166,7 @@ def status(pid):
 
 def main():
     images.need()
-    with Cluster(1, net="127.2.140", secure=False) as cluster:
+    with Cluster(1, secure=False) as cluster:
         layout = os.path.join(cluster.folder, "images")
         files = {"etc/passwd": "root:x:0:0::/:/bin/sh\nweb:x:1000:1000::/:/bin/sh\n", "etc/group": "web:x:1000:\nlogs:x:50:\n",
                  "data": None, "data/first": "image", "srv/hidden": "x"}

@@ -24,7 +24,7 @@ check: {tcp: http}
 
 class Lab(Cluster):
     def __init__(self):
-        super().__init__(2, net="127.0.93")
+        super().__init__(2)
         self.home = pathlib.Path(self.folder)
         self.servers = []
         self.environment = {"PATH": "%s/bin:/usr/bin:/bin" % self.folder, "HOME": self.folder}

@@ -73,7 +73,7 @@ def the_forecast_names_the_standby(cluster):
 
 
 def main():
-    with CopyCluster(3, net="127.2.190") as cluster:
+    with CopyCluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, what_copies_would_not_cover_is_refused, a_standby_takes_over, the_host_returns,

@@ -75,7 +75,7 @@ def a_standby_is_promoted(cluster):
 
 
 def main():
-    with CopyCluster(3, net="127.36.71") as cluster:
+    with CopyCluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, a_snapshot_is_taken_restored_and_removed, bad_requests_change_nothing, a_standby_is_promoted))

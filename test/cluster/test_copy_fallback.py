@@ -48,7 +48,7 @@ def the_host_returns(cluster: CopyCluster) -> None:
 
 
 def main() -> int:
-    with CopyCluster(2, net="127.2.210", lacks={1: "btrfs-progs", 2: "loop"}) as cluster:
+    with CopyCluster(2, lacks={1: "btrfs-progs", 2: "loop"}) as cluster:
         cluster.db = cluster.bank("db")
         cluster.start()
         cluster.wait_alive(60)

@@ -106,7 +106,7 @@ def a_viewer_does_not_occupy_the_http_thread(cluster):
 
 
 def main():
-    with Cluster(1, net="127.8.73") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, each_parser_and_route_has_a_case, files_past_a_limit_are_refused, requests_past_a_limit_are_refused,

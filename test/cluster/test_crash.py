@@ -48,7 +48,7 @@ def killed_at_random_moments():
     """Each time one of three peers is killed while it takes registrations, and started again."""
     rng = random.Random(SEED)
     told = {}  # service -> the names that were acknowledged
-    with Cluster(3, net="127.3.5") as cluster:
+    with Cluster(3) as cluster:
         cluster.start("--fold", FOLD)
         cluster.wait_alive(60)
         folds = 0

@@ -186,7 +186,7 @@ def a_cache_elsewhere(lab):
 
 def main():
     redis = fetched(["redis-server", "redis-tools"], "usr/bin/redis-server")
-    with Cluster(3, net="127.0.31") as lab:
+    with Cluster(3) as lab:
         lab.redis = for_services(redis, lab.folder)
         lab.start().wait_alive(30)
         return story(*on(lab, killed_and_back, drained, a_cache_elsewhere))

@@ -118,7 +118,7 @@ def main():
     if os.getuid() != 0:
         print("skipped: mounts need root")
         return 77
-    with Lab(2, net="127.0.32") as lab:
+    with Lab(2) as lab:
         lab.start().wait_alive(30)
         path = os.path.join(lab.folder, "odd.yaml")
         with open(path, "w", encoding="utf-8") as file:

@@ -108,7 +108,7 @@ def one_command_promotes_the_copy(cluster, bank):
 
 
 def main():
-    with CopyCluster(2, net="127.9.183") as cluster:
+    with CopyCluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         bank = cluster.bank("rows")

@@ -16,11 +16,12 @@ import time
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, on, story, wait  # noqa: E402
 from foreign import NOBODY, Foreign, program, scraped, shown  # noqa: E402
 from web import has_ipv6, metric, put  # noqa: E402
 
-NET = "127.8.5"
+NET = loopback_net()
 PORT = 5487
 ANY_PORT = 15487
 SILENCED_S = 3.5  # until no peer tells of what runs on a host that was silenced, beside what this machine is late
@@ -29,7 +30,7 @@ TARGET_S = 10     # until Prometheus has dropped its targets
 STREAMS = 1500    # connections that say nothing: three times as many as a peer holds
 LIMIT = 50        # answers a second of the peer that limits
 WEB_PORT = 20080
-UNBOUND = "127.8.5.90"
+UNBOUND = NET + ".90"
 
 # What docs/guides/integrate leaves to the host: to stay in the foreground, and in the folder of the test.
 NGINX_OWN = "daemon off;\npid {folder}/pid;\nerror_log stderr warn;\n"
@@ -148,7 +149,7 @@ def answers_that_are_too_long_come_by_tcp(cluster):
 
 def answers_leave_from_the_address_that_was_asked(cluster):
     """A socket that is bound to all addresses answers from the one that was asked: dig takes no other; by IPv6, too."""
-    answered = ["127.8.5.77"] + (["::1"] if has_ipv6() else [])
+    answered = [NET + ".77"] + (["::1"] if has_ipv6() else [])
     for address in answered:
         for words in ([], ["+tcp"]):
             expect(address, run("dig", "@" + address, "-p", str(ANY_PORT), "+short", "+time=2", *words, "db.service.kith", "A").split(),
@@ -309,8 +310,8 @@ def unbound_resolves_for_a_host(cluster):
 
 def what_is_elsewhere_is_sent_on(cluster):
     """A peer with another domain sends names of kith on to the first, by UDP and TCP; a server that is not there is passed over."""
-    with Cluster(1, net="127.8.6", secure=False) as other:
-        peer = other.peers[0].start("--insecure", "--dns-domain", "other", "--dns-forward", "127.8.6.99:9", "--dns-forward",
+    with Cluster(1, secure=False) as other:
+        peer = other.peers[0].start("--insecure", "--dns-domain", "other", "--dns-forward", other.address(99) + ":9", "--dns-forward",
                                     "%s:%d" % (cluster.peers[0].addr, PORT))
         other.wait_alive(60)
         wait("an answer", lambda: short(peer, "db.service.kith", "A") == ["10.1.2.3"], 20)
@@ -379,7 +380,7 @@ def nonsense_holds_nobody_up(cluster):
 def who_closes_his_side_has_his_answers(cluster):
     """By TCP: a client that sends its questions and closes its side is answered, also with what others are asked for."""
     question = b"\0\1\1\0\0\1\0\0\0\0\0\0\2db\7service\4kith\0\0\1\0\1"
-    with Cluster(1, net="127.8.7", secure=False) as other:
+    with Cluster(1, secure=False) as other:
         forwards = other.peers[0].start("--insecure", "--dns-domain", "other", "--dns-forward", "%s:%d" % (cluster.peers[0].addr, PORT))
         other.wait_alive(60)
         wait("an answer", lambda: short(forwards, "db.service.kith", "A") == ["10.1.2.3"], 20)

@@ -21,7 +21,7 @@ run: {exec: [/usr/bin/sleep, "1000"]}
 
 def killed_right_after_the_answer():
     """Every round: apply is acknowledged, all peers die at once, start again: the service is there and runs."""
-    with Cluster(3, net="127.3.1") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         for number in range(ROUNDS):
@@ -60,7 +60,7 @@ def sync_before_answer():
     """strace: between a command's arrival and its answer the daemon syncs its store to disk."""
     if not shutil.which("strace"):
         raise Skipped("no strace")
-    with Cluster(1, net="127.3.2") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]

@@ -264,7 +264,7 @@ def it_can_be_switched_off(cluster):
 def main():
     if time.gmtime(time.time() + 120).tm_mon != time.gmtime().tm_mon:
         time.sleep(120)  # the mocks know of no new month
-    with Cluster(3, net="127.0.218") as cluster, STACK:
+    with Cluster(3) as cluster, STACK:
         use_own_secrets(cluster)
         cluster.start().wait_alive(PATIENCE_S)
         give_own_token(cluster)

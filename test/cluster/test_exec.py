@@ -145,7 +145,7 @@ def who_is_wrong(cluster):
 
 
 def main():
-    with Cluster(2, net="127.2.63") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, beside_a_process, one_after_another, in_a_container, after_a_move, who_is_wrong))

@@ -10,9 +10,10 @@ import tarfile
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 
-NET = "127.2.64"
+NET = loopback_net()
 
 FILED = """
 service: db

@@ -117,7 +117,7 @@ def an_experiment_tells_its_interval(cluster):
 
 
 def main():
-    with Cluster(2, net="127.0.220") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, rules_hold_on_the_other_host, ofrep_is_answered_as_its_document_says,

@@ -32,7 +32,7 @@ def state_of(peer, name, everybody=()):
 
 def forgotten_and_back():
     """What it wrote alone is in a file, it holds what the others hold, and says so in its log and its events."""
-    with Cluster(3, net="127.3.8") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, second, third = cluster.peers
@@ -71,7 +71,7 @@ def forgotten_and_back():
 
 def two_hosts_forget_each_other():
     """Both drop their registries when they meet again. The backup that each has left restores the cluster."""
-    with Cluster(2, net="127.3.10") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, second = cluster.peers
@@ -110,7 +110,7 @@ def listen(addr, port):
 
 def another_machine_at_its_address():
     """Where a new host has a dead one's address, what answers there is not the dead one's service."""
-    with Cluster(3, net="127.3.9") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         path = os.path.join(cluster.folder, "web.yaml")

@@ -52,7 +52,7 @@ def small_disk(cluster, directory, limit="size=3m"):
 
 def full_and_roomy_again():
     """Changes are refused with the reason while the disk is full; after that they work, and survive a kill."""
-    with Cluster(1, net="127.2.41") as cluster:
+    with Cluster(1) as cluster:
         peer = cluster.peers[0]
         with small_disk(cluster, peer.data):
             on_the_small_disk(cluster, peer)
@@ -60,7 +60,7 @@ def full_and_roomy_again():
 
 def a_full_host_is_passed_over():
     """What a host with a full disk cannot start runs elsewhere, and people read why."""
-    with Cluster(2, net="127.2.42") as cluster:
+    with Cluster(2) as cluster:
         full = cluster.peers[0]
         with small_disk(cluster, full.data):
             for peer in cluster.peers:
@@ -84,7 +84,7 @@ def a_full_host_is_passed_over():
 def a_start_names_the_full_disk():
     """A directory that cannot be created is reported as such, not as a file that is missing in it."""
     for directory in "run", "data":
-        with Cluster(1, net="127.56.4") as cluster:
+        with Cluster(1) as cluster:
             peer, path = cluster.peers[0], os.path.join(cluster.folder, "job.yaml")
             with open(path, "w", encoding="utf-8") as file:
                 file.write("service: dump\njob: manual\nrun: {exec: ['true']}\n")

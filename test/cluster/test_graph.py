@@ -87,7 +87,7 @@ def the_graph_is_shown(cluster):
 
 
 def main():
-    with Cluster(2, net="127.0.215") as cluster:
+    with Cluster(2) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, starts_in_order, a_loss_does_what_was_foretold, liveness_restarts, the_graph_is_shown))
 

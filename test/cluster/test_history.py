@@ -207,7 +207,7 @@ def what_comes_is_said(cluster):
 
 
 def main():
-    with Cluster(2, net="127.3.41") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, any_host_is_asked_about_any_other, it_is_shown_in_the_terminal, a_series_follows_its_instance,

@@ -33,7 +33,7 @@ def throw(address, port, data):
 
 def garbage_changes_nothing():
     """Random bytes on every port: no crash, no growth, named in the log once."""
-    with Cluster(2, net="127.4.1") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]
@@ -63,7 +63,7 @@ def garbage_changes_nothing():
 
 def strangers_stay_outside():
     """A peer of another ring and one with an expired token join nothing, and the log says why."""
-    with Cluster(1, net="127.4.2") as cluster, Cluster(1, net="127.4.3") as other:
+    with Cluster(1) as cluster, Cluster(1) as other:
         cluster.start()
         cluster.wait_alive(60)
         home = cluster.peers[0]
@@ -73,7 +73,7 @@ def strangers_stay_outside():
         late = os.path.join(cluster.folder, "late.token")
         with open(late, "w") as f:
             f.write(cluster.kith("token", "new", "--dir", cluster.operator, "--expires", "1s", "--seed", home.addr))
-        second = Cluster(1, net="127.4.4", secure=False)
+        second = Cluster(1, secure=False)
         guest = second.peers[0]
         wait("the token to expire", lambda: os.path.getmtime(late) + 2 < __import__("time").time(), 10)
         with second:
@@ -93,7 +93,7 @@ def strangers_stay_outside():
 
 def wrong_files_are_refused():
     """Typing errors in a service file: place and advice, and nothing of the file is applied."""
-    with Cluster(1, net="127.4.5") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         path = os.path.join(cluster.folder, "bad.yaml")

@@ -357,9 +357,9 @@ def prometheus_follows_what_comes_and_goes(cluster):
 
 def changes_need_the_token_of_the_peer():
     """With keys: reads are open, a change needs the token that lies in the data folder, and is durable."""
-    with Cluster(1, net="127.8.2") as cluster:
+    with Cluster(1) as cluster:
         six = has_ipv6()
-        peer = cluster.peers[0].start("--http", "127.8.2.1:5486", *(("--http", "[::1]:15486") if six else ()))
+        peer = cluster.peers[0].start("--http", cluster.address(1) + ":5486", *(("--http", "[::1]:15486") if six else ()))
         cluster.wait_alive(60)
         body = ["-X", "PUT", "-d", '{"Name":"db","Port":1}', url(peer, "/v1/agent/service/register")]
         wait("reads are open", lambda: curl(url(peer, "/v1/catalog/nodes"))[0] == 200, 20)
@@ -396,7 +396,7 @@ def who_waits_is_answered_when_the_peer_ends(cluster):
 
 
 def main():
-    with Cluster(3, net="127.8.1", secure=False) as cluster:
+    with Cluster(3, secure=False) as cluster:
         cluster.start("--insecure")
         cluster.wait_alive(60)
         wait("HTTP", lambda: all(len(get(p, "/api/v1/members")[0]) == 3 for p in cluster.peers), 20)

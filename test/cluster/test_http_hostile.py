@@ -13,11 +13,12 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import procfs  # noqa: E402
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
 from crowd import WAYS, Crowd  # noqa: E402
 from web import PORT, get, metric, put, url  # noqa: E402
 
-NET = "127.8.11"
+NET = loopback_net()
 ATTEMPTS = 100000
 AT_ONCE = 11000       # more than may be connected
 SERVED_S = 10         # the longest that an honest request takes meanwhile; who is held up waits for IDLE_S

@@ -74,7 +74,7 @@ def requests_that_two_servers_read_in_two_ways_are_refused(cluster):
 
 def whoever_has_the_token_may_use_any_name():
     """With keys: a proxy that passes its clients' names on needs nothing but the token."""
-    with Cluster(1, net="127.2.49") as cluster:
+    with Cluster(1) as cluster:
         peer = cluster.peers[0].start()
         cluster.wait_alive(60)
         target = url(peer, "/v1/catalog/nodes")
@@ -88,7 +88,7 @@ def whoever_has_the_token_may_use_any_name():
 
 
 def main():
-    with Cluster(1, net="127.2.48", secure=False) as cluster:
+    with Cluster(1, secure=False) as cluster:
         peer = cluster.peers[0].start("--insecure", "--http-name", "kith.example.com")
         cluster.wait_alive(60)
         wait("HTTP", lambda: curl(url(peer, "/v1/catalog/nodes"))[0] == 200, 20)

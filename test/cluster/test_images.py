@@ -9,9 +9,10 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import images  # noqa: E402
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 
-NET = "127.2.62"
+NET = loopback_net()
 REGISTRY = NET + ".200:5000"
 # Programs that bind all addresses are in nobody's way at ports that no other test gives out.
 FLAGS = ["--image-size", "64MiB", "--ports", "28100-28199"]

@@ -256,7 +256,7 @@ def an_earlier_release_is_closed(cluster):
 
 def main():
     images.need()
-    with SeparateHosts(2, net="127.2.231") as cluster:
+    with SeparateHosts(2) as cluster:
         # The daemons replace files in a copy of /etc.
         etc = shutil.copytree("/etc", os.path.join(cluster.folder, "etc"), symlinks=True, ignore_dangling_symlinks=True)
         if subprocess.run(["mount", "--bind", etc, "/etc"], check=False).returncode:

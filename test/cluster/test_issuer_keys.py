@@ -8,11 +8,12 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from test_access import ask, write  # noqa: E402
 from test_access_consul import Issuer, Visit  # noqa: E402
 
-NET = "127.38.4"
+NET = loopback_net()
 FETCH_APART_S = 2
 
 

@@ -45,7 +45,7 @@ def only(peer, service):
 
 def work_is_done_once():
     """A migration runs once, what needs it waits for its end, and hooks run before and after."""
-    with Cluster(1, net="127.2.65") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]
@@ -53,7 +53,7 @@ def work_is_done_once():
         done = only(peer, "migrate")
         expect("the migration", (done["state"], done["reason"]), ("stopped", "exited with status 0"))
         web = only(peer, "web")
-        wait("its output", lambda: "prepares\nat 127.2.65." in peer.kith("logs", web["id"]), 60)
+        wait("its output", lambda: f"prepares\nat {cluster.net}." in peer.kith("logs", web["id"]), 60)
         peer.kith("stop", "web", "--wait")
         wait("its goodbye", lambda: "says goodbye" in peer.kith("logs", web["id"]), 60)
         expect("restarts of the migration", only(peer, "migrate")["restarts"], 0)
@@ -74,7 +74,7 @@ def run(peer, *args):
 
 def somebody_asks_for_a_run():
     """`kith run` shows what a job prints, on whichever host, and ends as it does; `kith jobs` knows of it."""
-    with Cluster(2, net="127.2.65") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]
@@ -96,7 +96,7 @@ def somebody_asks_for_a_run():
 
 def a_job_runs_at_its_times():
     """Each run of a job happens on one of three hosts, also when one of them is killed."""
-    with Cluster(3, net="127.2.66") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         apply(cluster, REGULAR)

@@ -90,7 +90,7 @@ def through_flags(cluster):
 
 def main():
     fetched(["nats-server"], "usr/sbin/nats-server")
-    with Cluster(1, net="127.56.2") as cluster:
+    with Cluster(1) as cluster:
         peer = cluster.start("--messages").peers[0]
         text = wait("the bus", lambda: peer.kith("service", "kith-nats", "--file"), 60)
         peer.kith("apply", written(cluster, "bus.yaml", with_program(text, cluster.folder)), "--wait", "--timeout", "60s", timeout=90)

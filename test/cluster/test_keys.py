@@ -318,7 +318,7 @@ def alone_a_peer_refuses(cluster):
 
 
 def main():
-    with Cluster(3, net="127.8.3", secure=False) as cluster:
+    with Cluster(3, secure=False) as cluster:
         cluster.start("--insecure")
         cluster.wait_alive(60)
         wait("HTTP", lambda: all(len(get(p, "/api/v1/members")[0]) == 3 for p in cluster.peers), 20)

@@ -50,7 +50,7 @@ def throttled(instance):
 
 def limits_hold():
     """What needs too much memory, disk, processes or time is ended, refused or slowed down, and says so."""
-    with Cluster(1, net="127.2.61") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]

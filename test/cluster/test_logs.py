@@ -194,7 +194,7 @@ def a_host_that_does_not_respond_is_named(cluster):
 
 def a_full_disk_stops_no_service():
     """The output that could not be written is a gap, and later output is stored again."""
-    with Cluster(1, net="127.2.139") as cluster:
+    with Cluster(1) as cluster:
         peer = cluster.peers[0]
         disk = pathlib.Path(peer.data, "run")
         disk.mkdir(parents=True)
@@ -221,7 +221,7 @@ def a_full_disk_stops_no_service():
 
 
 def main():
-    with Cluster(3, net="127.2.138") as cluster:
+    with Cluster(3) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, a_crash_loop_keeps_its_cause, services_are_merged_and_filtered, former_instances_are_found_on_any_host,
                          the_retention_is_kept_and_the_gap_is_named, a_slow_reader_gets_all_or_an_error, following_includes_new_instances,

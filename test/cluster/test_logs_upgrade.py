@@ -47,7 +47,7 @@ def after_the_upgrade_the_old_output_is_searched(cluster):
 def main():
     if not os.environ.get("KITH_436B2A3"):
         raise Skipped("$KITH_436B2A3 is not set")
-    with Cluster(2, net="127.2.143") as cluster:
+    with Cluster(2) as cluster:
         cluster.peers[0] = OldPeer(cluster, 1)
         cluster.start().wait_alive(60)
         return story(*on(cluster, either_host_shows_all_output_and_names_what_it_cannot_do, after_the_upgrade_the_old_output_is_searched))

@@ -200,7 +200,7 @@ def kill_for(cluster, seconds):
 
 def killed_in_a_loop():
     """The daemon is SIGKILLed and restarted all the time: no lookup fails or is torn, and each age is right."""
-    with Cluster(1, net="127.7.1") as cluster:
+    with Cluster(1) as cluster:
         running(cluster)
         with Beats(cluster) as beats, Reader(cluster) as reader, Noise(cluster) as noise:
             spans = kill_for(cluster, SECONDS)
@@ -223,7 +223,7 @@ def held(cluster):
 
 def readers_harm_nobody():
     """Readers are stopped, and killed in lookups, while rows change: the daemon and others go on, nothing grows."""
-    with Cluster(1, net="127.7.2") as cluster:
+    with Cluster(1) as cluster:
         running(cluster)
         with Reader(cluster) as good, Reader(cluster) as stopped, Noise(cluster) as noise:
             wait("changes", lambda: noise.changes > 5, 30)
@@ -252,7 +252,7 @@ def from_elsewhere():
           "--clear-groups"]
     if subprocess.run([*by, "true"], check=False, capture_output=True).returncode != 0:
         raise Skipped("no PID namespaces here")
-    with Cluster(1, net="127.7.3") as cluster:
+    with Cluster(1) as cluster:
         running(cluster)
         with Beats(cluster) as beats, Reader(cluster, *by) as reader:
             spans = kill_for(cluster, min(SECONDS, 4))
@@ -273,7 +273,7 @@ def answers(text):
 
 def watched():
     """`kith watch service` tells what is there, and again when it changes, also by way of a restart; not before."""
-    with Cluster(1, net="127.7.4") as cluster:
+    with Cluster(1) as cluster:
         running(cluster)
         peer = cluster.peers[0]
         path = os.path.join(cluster.folder, "watched")
@@ -305,7 +305,7 @@ def watched():
 
 def of_another_version():
     """A file of another version is refused with what to do; the daemon says so, and replaces it."""
-    with Cluster(1, net="127.7.5") as cluster:
+    with Cluster(1) as cluster:
         running(cluster)
         peer = cluster.peers[0]
         peer.kill()

@@ -17,7 +17,7 @@ def state_of(peer, name):
 
 def joins_dies_and_returns():
     """Eight peers join from seeds, one is killed and known dead, comes back alive with a higher incarnation, leaves."""
-    with Cluster(PEERS, net="127.1.1") as cluster:
+    with Cluster(PEERS) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         victim = cluster.peers[4]
@@ -37,7 +37,7 @@ def joins_dies_and_returns():
 
 def a_restarted_daemon_sees_a_death():
     """A host that is killed right after another daemon's restart is dead there, and never `restarting`."""
-    with Cluster(3, net="127.56.5") as cluster:
+    with Cluster(3) as cluster:
         cluster.start().wait_alive(60)
         restarted, _, killed = cluster.peers
         before = cluster.incarnations()
@@ -54,7 +54,7 @@ def a_restarted_daemon_sees_a_death():
 
 def all_seeds_are_down_for_a_while():
     """A peer whose seeds are all down goes on trying, and joins when one comes."""
-    with Cluster(3, net="127.1.2") as cluster:
+    with Cluster(3) as cluster:
         late = cluster.peers[2].start()
         wait("its socket", lambda: late.kith("info"), 30)
         cluster.peers[0].start()
@@ -65,7 +65,7 @@ def all_seeds_are_down_for_a_while():
 
 def paused_peer_accuses_nobody():
     """A peer stopped for some seconds and resumed is alive again, and so are all others in its eyes."""
-    with Cluster(5, net="127.1.3") as cluster:
+    with Cluster(5) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         sleeper = cluster.peers[3]
@@ -88,7 +88,7 @@ def named(peers, text):
 
 def copied_folder_is_refused():
     """A peer started from a copy of another's data folder is named and ends; the one that had the id first goes on."""
-    with Cluster(4, net="127.1.4") as cluster:
+    with Cluster(4) as cluster:
         first = cluster.peers[:3]
         for peer in first:
             peer.start()
@@ -114,7 +114,7 @@ def copied_folder_is_refused():
 
 def address_is_used_again():
     """A host that is set up again at its old address is another member; the old one is named, dead, and can be forgotten."""
-    with Cluster(4, net="127.1.5") as cluster:
+    with Cluster(4) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         again, others = cluster.peers[3], cluster.peers[:3]

@@ -101,7 +101,7 @@ class Lab(Cluster):
     """One host; its HAProxy is a copy, so that another one can take its place."""
 
     def __init__(self):
-        super().__init__(1, net="127.9.1")
+        super().__init__(1)
         self.bin = os.path.join(self.folder, "bin")
         os.mkdir(self.bin)
         self.install()

@@ -17,17 +17,18 @@ import urllib.error
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import ROOT, Failed, expect, finish, on, story, wait  # noqa: E402
 from foreign import Foreign, program  # noqa: E402
 from test_mesh import Load, get  # noqa: E402
 
-ADDR = "127.8.51.1"
+ADDR = loopback_net() + ".1"
 RENEWALS = 100
 LIFE_S = 4  # of the certificates that are renewed: each second one is another
 JOINS = int(os.environ.get("KITH_JOINS", "30"))  # hosts that join, so many a minute:
 JOINS_A_MINUTE = 500
 AT_ONCE, EVERY_S = 5, 5  # how often HAProxy reads its file for them (src/mesh/reloads.h)
-NET = "127.8.52"
+NET = loopback_net()
 
 CONFIGURATION = """
 global

@@ -42,7 +42,7 @@ def write(cluster, text):
 
 def keys_decide_what_is_allowed():
     """An operator with a key of her own changes things from elsewhere; an application's key reads; all are named."""
-    with Cluster(2, net="127.2.31") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         ada, shop = key_of(cluster, "operator", "ada"), key_of(cluster, "client", "shop")
@@ -63,7 +63,7 @@ def keys_decide_what_is_allowed():
 
 def files_as_they_lie_in_a_folder():
     """A folder of files is applied as one; diff says what that would change; what runs can be had as a file again."""
-    with Cluster(1, net="127.2.38") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer, folder = cluster.peers[0], os.path.join(cluster.folder, "services")
@@ -91,7 +91,7 @@ def files_as_they_lie_in_a_folder():
 
 def followers_hear_what_comes():
     """events --follow and logs --follow go on as more comes."""
-    with Cluster(1, net="127.2.32") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]
@@ -127,7 +127,7 @@ run: {exec: [/nothing/there]}
 
 def logs_of_a_service_are_those_of_all_its_instances():
     """kith logs NAME: of several instances all, of one that keeps ending what it printed, by lines and by time."""
-    with Cluster(2, net="127.2.35") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]
@@ -155,7 +155,7 @@ def logs_of_a_service_are_those_of_all_its_instances():
 
 def leaving_and_stopping():
     """kith leave ends when the daemon has, and names the data that stay; stop --all over TCP ends when every daemon has."""
-    with Cluster(3, net="127.2.33") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         last = cluster.peers[2]
@@ -178,7 +178,7 @@ def leaving_and_stopping():
 
 def forgotten_and_revoked():
     """A dead member is forgotten, and its key is not admitted again."""
-    with Cluster(3, net="127.2.34") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, lost = cluster.peers[0], cluster.peers[2]

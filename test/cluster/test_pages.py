@@ -157,7 +157,7 @@ def what_the_readme_shows(cluster):
 
 
 def main():
-    with Cluster(1, net="127.8.16") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         wait("HTTP", lambda: get(cluster.peers[0], "/api/v1/members")[0], 20)

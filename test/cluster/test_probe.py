@@ -36,7 +36,7 @@ def expect(report, addr, result, **more):
 
 def peers_that_are_well():
     """Three peers: who they are, round trips, clocks, and that they see the same."""
-    with Cluster(3, net="127.1.11") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         addrs = [p.addr for p in cluster.peers]
@@ -59,14 +59,14 @@ def peers_that_are_well():
 
 def what_is_no_peer():
     """Nothing there, something that is no ZeroMQ, something that accepts and says nothing, no address at all."""
-    with Cluster(1, net="127.1.12") as cluster, socket.socket() as server:
-        server.bind(("127.1.12.7", 0))
+    with Cluster(1) as cluster, socket.socket() as server:
+        server.bind((cluster.address(7), 0))
         server.listen()
-        web = "127.1.12.7:%d" % server.getsockname()[1]
+        web = "%s:%d" % server.getsockname()
         served = threading.Thread(target=serve, args=(server,), daemon=True)
         served.start()
-        report = probe(cluster, "127.1.12.9", web, "127.1.12.9:1")
-        expect(report, "127.1.12.9", "unreachable", reached=False)
+        report = probe(cluster, cluster.address(9), web, cluster.address(9) + ":1")
+        expect(report, cluster.address(9), "unreachable", reached=False)
         expect(report, web, "no-zeromq", reached=True, handshake=False)
         server.shutdown(socket.SHUT_RDWR)
         served.join(10)
@@ -166,8 +166,8 @@ class HangsUpFirst(Played):
 
 def a_version_that_does_not_fit_and_one_that_never_answers():
     """No daemon of another version exists yet: one is played, down to the bytes."""
-    with Cluster(1, net="127.1.18", secure=False) as cluster:
-        newer, mute = ForeignPeer("127.1.18.7", answers=True), ForeignPeer("127.1.18.8", answers=False)
+    with Cluster(1, secure=False) as cluster:
+        newer, mute = ForeignPeer(cluster.address(7), answers=True), ForeignPeer(cluster.address(8), answers=False)
         report = probe(cluster, newer.addr, mute.addr, "--insecure", "--timeout", "2s")
         expect(report, newer.addr, "version", reached=True, handshake=True, proto_min=7, proto_max=9)
         expect(report, mute.addr, "mute", reached=True, handshake=True, proto_min=None)
@@ -177,7 +177,7 @@ def a_version_that_does_not_fit_and_one_that_never_answers():
 
 def keys_that_do_not_fit():
     """Another cluster's key, no key, keys on one side, and a key whose token is over."""
-    with Cluster(1, net="127.1.13") as cluster, tempfile.TemporaryDirectory() as folder:
+    with Cluster(1) as cluster, tempfile.TemporaryDirectory() as folder:
         addr = cluster.start().peers[0].addr
         cluster.wait_alive(60)
         other, late = os.path.join(folder, "other"), os.path.join(folder, "late")
@@ -186,7 +186,7 @@ def keys_that_do_not_fit():
         expect(probe(cluster, addr, "--dir", os.path.join(folder, "none")), addr, "no-key-here")
         expect(probe(cluster, addr, "--insecure"), addr, "keys-on-one-side", reached=True)
 
-        rude = HangsUpFirst("127.1.13.7")
+        rude = HangsUpFirst(cluster.address(7))
         expect(probe(cluster, rude.addr, "--insecure", "--timeout", "2s"), rude.addr, "keys-on-one-side", reached=True)
         rude.close()
 
@@ -202,7 +202,7 @@ def keys_that_do_not_fit():
 
 def one_that_is_stopped_alone_or_not_in():
     """A stopped daemon is silent; the survivor of others says that it is alone; a host that has not joined answers."""
-    with Cluster(3, net="127.1.14") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, second, third = cluster.peers
@@ -215,7 +215,7 @@ def one_that_is_stopped_alone_or_not_in():
         wait("the survivor to be alone", lambda: expect(probe(cluster, first.addr, status=0), first.addr, "ok")["members_alive"] == 1, 60)
         if "it sees no other host" not in cluster.kith("probe", first.addr):
             raise Failed("not told that it is alone")
-    with Cluster(2, net="127.1.15") as cluster:
+    with Cluster(2) as cluster:
         late = cluster.peers[1].start()  # its seed is not there
         wait("its socket", lambda: late.kith("info"), 30)
         expect(probe(cluster, late.socket, status=0), late.socket, "ok", members_alive=0)
@@ -223,7 +223,7 @@ def one_that_is_stopped_alone_or_not_in():
 
 def two_that_see_different_members():
     """Two clusters without keys that never met: each member is unknown to the other."""
-    with Cluster(1, net="127.1.16", secure=False) as one, Cluster(1, net="127.1.17", secure=False) as two:
+    with Cluster(1, secure=False) as one, Cluster(1, secure=False) as two:
         one.start("--insecure")
         two.start("--insecure")
         one.wait_alive(60)

@@ -97,7 +97,7 @@ def the_daemon_of_another_host_is_profiled(cluster):
 
 
 def main():
-    with Cluster(2, net="127.0.221") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]

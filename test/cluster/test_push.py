@@ -251,7 +251,7 @@ def standby_copies_follow_the_placement(cluster):
 
 def main():
     images.need()
-    with Cluster(3, net="127.2.180") as cluster:
+    with Cluster(3) as cluster:
         cluster.start("--image-size", "64MiB").wait_alive(60)
         steps = [deploy_ships_the_current_source, failed_builds_change_nothing, pushed_images_need_no_registry,
                  bad_images_are_refused, standby_copies_follow_the_placement]

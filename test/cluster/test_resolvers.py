@@ -6,12 +6,13 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from foreign import NOBODY, Foreign, program, shown  # noqa: E402
 from web import consul_of, get  # noqa: E402
 
-NET = "127.2.68"
+NET = loopback_net()
 DNS = 5487
 PORT = 15353
 UNBOUND, DNSMASQ, RESOLVED = (NET + ".%d" % n for n in (90, 91, 92))

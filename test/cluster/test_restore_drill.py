@@ -77,7 +77,7 @@ def interrupted_drills(cluster, _):
 
 
 def main():
-    with CopyCluster(1, net="127.9.184") as cluster:
+    with CopyCluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         backups = Backups(cluster)

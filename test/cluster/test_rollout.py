@@ -61,7 +61,7 @@ def goes_back(cluster, count, program, check):
 
 def bad_versions():
     """Bad versions of 1, 3 and 10 instances, with and without a check."""
-    with Cluster(3, net="127.3.13") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         for count in (1, 3, 10):
@@ -85,7 +85,7 @@ def calls_until(stop, peer, seen):
 
 def the_only_one():
     """Who looks up and calls a service of one instance sees no error while versions change, a bad one among them."""
-    with Cluster(2, net="127.3.15", secure=False) as cluster:
+    with Cluster(2, secure=False) as cluster:
         cluster.start("--insecure")
         cluster.wait_alive(60)
         peer, stop, seen = cluster.peers[0], threading.Event(), []
@@ -105,7 +105,7 @@ def the_only_one():
 
 def slow_to_listen():
     """Without a check, no call fails while a version that opens its port long after min_up takes over."""
-    with Cluster(1, net="127.3.15", secure=False) as cluster:
+    with Cluster(1, secure=False) as cluster:
         cluster.start("--insecure")
         cluster.wait_alive(60)
         peer, stop, seen = cluster.peers[0], threading.Event(), []
@@ -124,7 +124,7 @@ def slow_to_listen():
 
 def by_hand():
     """kith rollback brings the version before back; --wait ends when each change is so."""
-    with Cluster(2, net="127.3.14") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[1]

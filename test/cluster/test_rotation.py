@@ -5,9 +5,10 @@ import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 
-NET = "127.0.208"
+NET = loopback_net()
 SERVICE = "service: sleeper\ncount: every\nrun: {exec: [sleep, '1000']}\n"
 
 

@@ -83,7 +83,7 @@ def many_moves_end_and_the_daemons_exit(cluster):
 
 
 def main():
-    with SeparateHosts(2, net="127.2.143") as cluster:
+    with SeparateHosts(2) as cluster:
         cluster.only_first = os.path.join(cluster.folder, "only-first")
         os.mkdir(cluster.only_first)
         os.symlink("/bin/sleep", os.path.join(cluster.only_first, "sleep"))

@@ -14,9 +14,10 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import images  # noqa: E402
+from addresses import loopback_net  # noqa: E402
 from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 
-NET = "127.0.207"
+NET = loopback_net()
 PASSWORD = ("pw-${data}-" + os.urandom(12).hex()).encode()
 KEY = b"\0" + os.urandom(32766) + b"\n"  # as long as a secret may be
 SUMS = "%s  -\n%s  -\n" % (hashlib.sha256(PASSWORD).hexdigest(), hashlib.sha256(KEY).hexdigest())

@@ -151,7 +151,7 @@ def the_dashboard_shows_escapes(cluster):
 
 
 def main():
-    with Cluster(1, net="127.8.72") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, refusals_show_escapes, a_printed_file_is_the_same_service, commands_show_escapes,

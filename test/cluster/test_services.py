@@ -62,7 +62,7 @@ def environment(pid):
 
 def one_dies_and_others_take_over():
     """The host of a needed service dies: it comes up elsewhere, its users get the new address, one at a time."""
-    with Cluster(3, net="127.2.1") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         applied(cluster)
@@ -93,7 +93,7 @@ def one_dies_and_others_take_over():
 
 def killed_daemon_adopts():
     """kithd is killed and started again: same pids; what ended meanwhile is known with its exit status."""
-    with Cluster(1, net="127.2.2") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         applied(cluster)
@@ -121,7 +121,7 @@ def instances_pid(table):
 
 def stopped_in_order():
     """stop --all: dependants end before what they need, then the daemons; nothing is left."""
-    with Cluster(2, net="127.2.3") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         applied(cluster)
@@ -137,7 +137,7 @@ def stopped_in_order():
 
 def changes():
     """scale up and down, restart, stop, start, rm; each does what it says."""
-    with Cluster(2, net="127.2.4") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         applied(cluster)
@@ -179,7 +179,7 @@ def refused(peer, words, what):
 
 def checked_at_once():
     """kith check: what it finds is the answer, at any peer, and all peers have the state at once."""
-    with Cluster(2, net="127.2.5") as cluster:
+    with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         sick = os.path.join(cluster.folder, "sick")

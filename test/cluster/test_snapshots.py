@@ -131,7 +131,7 @@ STEPS = (a_rollback_without_a_snapshot_is_refused, a_rollback_brings_the_data_ba
 
 
 def main():
-    with CopyCluster(2, net="127.2.197") as cluster:
+    with CopyCluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, *STEPS))

@@ -279,7 +279,7 @@ volumes: {data: {}}
 
 def main():
     images.need()
-    with Cluster(2, net="127.2.171") as cluster:
+    with Cluster(2) as cluster:
         cluster.layout = os.path.join(cluster.folder, "images")
         images.write_image(cluster.layout, "plain", [images.layer({})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000"]})
         cluster.start()

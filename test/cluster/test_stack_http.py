@@ -126,7 +126,7 @@ def a_slow_registry_blocks_nothing(cluster):
 def main():
     images.need()
     os.environ["HOST_ONLY"] = "leaked"
-    with Cluster(1, net="127.2.172") as cluster:
+    with Cluster(1) as cluster:
         cluster.layout = os.path.join(cluster.folder, "images")
         images.write_image(cluster.layout, "plain", [images.layer({})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000"]})
         cluster.registry = images.Registry(cluster.folder, cluster.address(1) + ":5000")

@@ -282,7 +282,8 @@ def roles_are_per_stack(cluster):
 
 def imports_do_not_replace_each_other(cluster):
     """A second imported project cannot replace the first one's db, and `kith rm` takes names in any order."""
-    text = "services:\n  db: {image: '${IMAGES}:plain'}\n  web: {image: '${IMAGES}:plain', depends_on: [db]}\n"
+    service = "image: '${IMAGES}:plain', network_mode: host"
+    text = "services:\n  db: {%s}\n  web: {%s, depends_on: [db]}\n" % (service, service)
     for name, status in (("first", 0), ("second", 1)):
         p = Project(cluster, name, text)
         (p.path / "services.yaml").write_text(p.kith("import", "compose", "compose.yaml"))
@@ -307,7 +308,7 @@ volumes: {data: {}}
 
 def main():
     images.need()
-    with Cluster(2, net="127.2.160") as cluster:
+    with Cluster(2) as cluster:
         cluster.layout = os.path.join(cluster.folder, "images")
         for tag, more in (("plain", {}), ("volume", {"Volumes": {"/data": {}}})):
             images.write_image(cluster.layout, tag, [images.layer({"kind": tag})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000"], **more})

@@ -9,10 +9,11 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from web import get  # noqa: E402
 
-NET = "127.2.170"
+NET = loopback_net()
 SERVICES = """service: web
 run: {exec: [sleep, "1000"]}
 min_up: 100ms

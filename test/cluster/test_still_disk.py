@@ -45,7 +45,7 @@ def ports(peer):
 
 def the_disk_of_one_host_stands_still():
     """A host whose disk stands still is never called dead, follows all changes, and takes its own again when the disk goes on."""
-    with Cluster(2, net="127.2.47") as cluster:
+    with Cluster(2) as cluster:
         still, other = cluster.peers
         brake = start_with_a_brake(cluster, still)
         other.start()
@@ -75,7 +75,7 @@ SERVICE = "service: web\ncount: 2\nrun: {exec: [/bin/sleep, '1000']}\nports: {ht
 
 def others_decide_meanwhile():
     """While the disk of the host that decides for a service stands still another one does, and keeps off that host."""
-    with Cluster(4, net="127.2.48") as cluster:
+    with Cluster(4) as cluster:
         brakes = {peer.name: start_with_a_brake(cluster, peer) for peer in cluster.peers}
         cluster.wait_alive(60)
         path = os.path.join(cluster.folder, "web.yaml")

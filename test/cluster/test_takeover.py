@@ -30,7 +30,7 @@ def wait_refused(peer, reason):
 
 def obstacles_are_named():
     """A missing secret and a missing host tag refuse the takeover. Without them it succeeds."""
-    with Cluster(1, net="127.34.1") as eu_lab, Cluster(1, net="127.34.2") as us_lab:
+    with Cluster(1) as eu_lab, Cluster(1) as us_lab:
         eu, us = eu_lab.peers[0].start("--datacenter", "eu", "--tag", "disk=ssd"), us_lab.peers[0].start("--datacenter", "us")
         eu_lab.wait_alive(60)
         us_lab.wait_alive(60)

@@ -7,11 +7,12 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
 from scrape import check_with_promtool, metrics_text, samples, series  # noqa: E402
 from web import curl, url  # noqa: E402
 
-NET = "127.38.41"
+NET = loopback_net()
 ENDPOINT = "http://%s.9:14318" % NET
 SINKS = ("otlp_logs", "otlp_metrics", "otlp_traces", "journald", "syslog")
 SERVICES = """
@@ -66,7 +67,7 @@ def exporters(peer):
 
 def nothing_configured_costs_nothing():
     """Only a configured sink has a thread and a connection, and `kith telemetry off` ends both."""
-    with Cluster(1, net="127.38.40") as cluster, socket.create_server(("127.38.40.9", 0)) as receiver:
+    with Cluster(1) as cluster, socket.create_server((cluster.address(9), 0)) as receiver:
         peer = cluster.start().peers[0]
         cluster.wait_alive(60)
         expect("the output", peer.kith("telemetry").split(), ["logs", "off", "metrics", "off", "traces", "off"])

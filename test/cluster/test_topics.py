@@ -69,7 +69,7 @@ def lines_go_out_as_they_come(publisher, subscriber):
 
 def messages_reach_their_subscribers():
     """Patterns with * and # choose; the publisher learns how many peers hear it; dead clients vanish."""
-    with Cluster(PEERS, net="127.1.21") as cluster:
+    with Cluster(PEERS) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         first, second = cluster.peers[1], cluster.peers[2]
@@ -95,7 +95,7 @@ def messages_reach_their_subscribers():
 
 def a_flood_harms_nobody():
     """One client publishes all it can: the surplus is dropped at its peer and told, nobody's probes wait for it."""
-    with Cluster(PEERS, net="127.1.22") as cluster:
+    with Cluster(PEERS) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         subscriber = Subscriber(cluster.peers[1], "flood")
@@ -120,7 +120,7 @@ def a_flood_harms_nobody():
 
 def a_subscriber_outlives_its_daemon():
     """It says that it waits, subscribes again when the daemon is back, and hears what is published then."""
-    with Cluster(1, net="127.1.24") as cluster:
+    with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)
         peer = cluster.peers[0]
@@ -137,7 +137,7 @@ def a_subscriber_outlives_its_daemon():
 
 def hosts_report_their_load():
     """Everybody knows how busy everybody is, and how old that is."""
-    with Cluster(3, net="127.1.23") as cluster:
+    with Cluster(3) as cluster:
         cluster.start()
         cluster.wait_alive(60)
 

@@ -45,11 +45,11 @@ def talks_by(peer, name, scheme):
 
 
 @contextlib.contextmanager
-def listening_by_three_ways(peers, net):
+def listening_by_three_ways(peers):
     """A cluster whose peers are bound by tcp, WebSocket and ipc, and all alive."""
     if os.geteuid() != 0 or not shutil.which("nft"):
         raise Skipped("needs root and nft")
-    with Cluster(peers, net=net) as cluster:
+    with Cluster(peers) as cluster:
         for p in cluster.peers:
             p.start("--bind", "ws://%s" % p.addr, "--bind", "ipc://%s/peer" % p.data)
         cluster.wait_alive(60)
@@ -58,7 +58,7 @@ def listening_by_three_ways(peers, net):
 
 def falls_over_and_goes_back():
     """tcp of one peer is cut: all others use its WebSocket; nobody calls it dead; healed, they use tcp again."""
-    with listening_by_three_ways(4, "127.1.31") as cluster:
+    with listening_by_three_ways(4) as cluster:
         victim, others = cluster.peers[1], [p for p in cluster.peers if p is not cluster.peers[1]]
         if len(next(m for m in others[0].ask("members") if m["name"] == victim.name)["addr"]) == 0:
             raise Failed("no address is shown")
@@ -74,7 +74,7 @@ def falls_over_and_goes_back():
 
 def two_ways_down():
     """tcp and WebSocket are cut: peers on one host still have ipc."""
-    with listening_by_three_ways(3, "127.1.32") as cluster:
+    with listening_by_three_ways(3) as cluster:
         victim, others = cluster.peers[2], cluster.peers[:2]
         with cut(victim.addr, 5484, 5498):
             wait("all to use its ipc sockets", lambda: all(talks_by(p, victim.name, "ipc") for p in others), 10)
@@ -94,13 +94,13 @@ def unwatched(net):
 
 def websocket_alone():
     """A cluster in which only WebSocket is bound: joins, sees a death, takes the dead back."""
-    with Cluster(3, net="127.1.33") as cluster:
+    with Cluster(3) as cluster:
         for p in cluster.peers:
             cluster.token(p.number)
         for p in cluster.peers:
             start_by_websocket(p)
         cluster.wait_alive(60)
-        wait("the kernel to watch each connection", lambda: unwatched("127.1.33.") == [], 20)
+        wait("the kernel to watch each connection", lambda: unwatched(cluster.net + ".") == [], 20)
         cluster.peers[2].kill()
         wait("the others to see it dead", lambda: all(
             next(m["state"] for m in p.ask("members") if m["name"] == "h3") == "dead" for p in cluster.running()), 30)

@@ -7,9 +7,10 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import up  # noqa: E402
 import up_stack  # noqa: E402
+from addresses import loopback_net  # noqa: E402
 from cluster import ROOT, Cluster, Failed, story  # noqa: E402
 
-NET = "127.6.1"
+NET = loopback_net()
 
 
 def the_main_job():

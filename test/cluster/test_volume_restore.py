@@ -45,7 +45,7 @@ def a_volume_is_recovered_from_the_old_disk(cluster):
 
 def main():
     images.need("runc", "skopeo", "umoci", "rsync")
-    with Cluster(3, net="127.2.173") as cluster:
+    with Cluster(3) as cluster:
         cluster.layout = os.path.join(cluster.folder, "images")
         images.write_image(cluster.layout, "plain", [images.layer({})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000"]})
         cluster.start()

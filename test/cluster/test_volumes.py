@@ -208,7 +208,7 @@ def the_death_of_a_host(cluster):
 
 def main():
     images.need("runc", "skopeo", "umoci", "rsync")
-    with Cluster(3, net="127.2.141", secure=False) as cluster:
+    with Cluster(3, secure=False) as cluster:
         layout = os.path.join(cluster.folder, "images")
         images.write_image(layout, "v1", [images.layer({"data": None, "data/first": "image"})], {"Env": ["PATH=/bin"]})
         cluster.image = "oci:%s:v1" % layout

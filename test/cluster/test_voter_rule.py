@@ -14,7 +14,6 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from cluster import Cluster, Failed, Peer, Skipped, expect, finish, on, story, wait  # noqa: E402
 from web import curl, url  # noqa: E402
 
-NETS = (f"127.33.{n}" for n in itertools.count(1))
 VOTES_WITHIN_S = 5
 KEYS = itertools.count()
 
@@ -28,7 +27,7 @@ class Host(Peer):
 
 
 def three_hosts():
-    lab = Cluster(3, net=next(NETS))
+    lab = Cluster(3)
     lab.peers = [Host(lab, n) for n in (1, 2, 3)]
     return lab
 

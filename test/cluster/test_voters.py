@@ -27,7 +27,7 @@ run: {exec: [/bin/true]}
 
 class Lab(Cluster):
     def __init__(self):
-        super().__init__(HOSTS, net="127.8.17", secure=False)
+        super().__init__(HOSTS, secure=False)
         self.lives = os.path.join(self.folder, "lives")
         self.session = None
         self.counted = 0
