@@ -8,9 +8,10 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import images  # noqa: E402
+from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 
-NET = "127.2.177"
+NET = loopback_net()
 REGISTRY = NET + ".200:5000"
 USER, PASSWORD = "deploy", 'pa:ss "wörd" $x'
 HASH = "$2b$04$clxkCmAfM9aGHCwHstgV8O6OlvNdb8tEu.WoZ0VdlJljEUpa9betC"  # bcrypt, which alone docker-registry accepts
@@ -57,7 +58,7 @@ def wait_versions(cluster, service, wanted):
 
 def refusal(cluster, service, answer, text):
     """The apply or `kith why` has the text, and nothing runs."""
-    if text not in answer[1]:
+    if answer[0] == 0 or text not in answer[1]:
         wait("`kith why %s` to say %s" % (service, text), lambda: text in kith(cluster, "why", service)[1], 60)
     if answer[0] == 0:
         expect("instances of " + service, versions(cluster, service), [])
@@ -104,7 +105,8 @@ def another_team_gets_neither_the_login_nor_the_image(cluster):
         refusal(cluster, "a-web", apply(cluster, "a-web", image, token=token), "kith images login")
     must(cluster, "images", "login", REGISTRY, USER, text=PASSWORD)
     refusal(cluster, "a-web", apply(cluster, "a-web", "team/app:1", token=token), "kith images login")
-    batch = 'batch: a\ncommands: [{apply: {service: a-web, run: {image: "%s/team/app:1"}}}]\n' % REGISTRY
+    # By default a failed batch is undone, which would remove the service while it is examined.
+    batch = 'batch: a\non_failure: stop\ncommands: [{apply: {service: a-web, run: {image: "%s/team/app:1"}}}]\n' % REGISTRY
     refusal(cluster, "a-web", kith(cluster, "batch", "-", text=batch, token=token), "kith images login")
     status, output = kith(cluster, "images", "login", REGISTRY, USER, "b", text="x", token=token)
     expect("A's login for B: " + output, status != 0, True)
