@@ -28,7 +28,7 @@ def newest_haproxy() -> str:
     """The program that KITH_HAPROXY_NEW names."""
     path = os.environ.get("KITH_HAPROXY_NEW", "")
     if not os.access(path, os.X_OK):
-        raise Skipped("KITH_HAPROXY_NEW does not name a newer haproxy")
+        raise Skipped("Debian 12 has no newer haproxy, and KITH_HAPROXY_NEW does not name one")
     return path
 
 

@@ -12,11 +12,12 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from backup_lab import Backups, audit, commits  # noqa: E402
 from cluster import Cluster, Skipped, expect, finish, on, story, wait  # noqa: E402
-from fetch import fetched  # noqa: E402
+from fetch import fetched, from_conda  # noqa: E402
 
-NET = "127.3.62"
+NET = loopback_net()
 SSHD = 'mount --bind "$0/passwd" /etc/passwd && mount -t tmpfs none /run && mkdir -m 755 /run/sshd && exec "$@"'
 
 # Counts in two files, of which one is mapped, so that its time rarely changes. It answers checks, and ignores SIGTERM.
@@ -262,14 +263,16 @@ def sftp_is_a_target(lab):
         round_trip(lab, "remote", "sftp://tester@%s.9:2222/%s" % (NET, lab.target), good.replace("\n", "\r\n"), wrong, "ost key")
 
 
+def minio():
+    return os.environ.get("KITH_MINIO") or from_conda("minio-server", "2025", "minio")
+
+
 def s3_is_a_target(lab):
     """MinIO, with keys from a secret."""
-    if not os.access(os.environ.get("KITH_MINIO", ""), os.X_OK):
-        raise Skipped("KITH_MINIO does not name a minio server")
     env = {"MINIO_ROOT_USER": "tester", "MINIO_ROOT_PASSWORD": "test-secret", "MINIO_BROWSER": "off", "MINIO_UPDATE": "off",
            "HOME": str(lab.directory), "PATH": os.environ["PATH"]}
     keys = "[default]\naws_access_key_id = tester\naws_secret_access_key = %s\n"
-    with server([os.environ["KITH_MINIO"], "server", "--address", NET + ".9:9000", lab.directory / "s3"], 9000, env=env):
+    with server([minio(), "server", "--address", NET + ".9:9000", lab.directory / "s3"], 9000, env=env):
         round_trip(lab, "cloud", "s3:http://%s.9:9000/bucket/kith" % NET, keys % "test-secret", keys % "wrong-secret", "signature")
 
 
@@ -277,6 +280,8 @@ def main():
     if sys.argv[1:2] != ["--inside"]:
         if subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode != 0:
             raise Skipped("it needs a mount namespace of its own")
+        with contextlib.suppress(Skipped):
+            minio()  # now, because the test hides /usr/local/bin, where micromamba may be
         os.execvp("unshare", ["unshare", "-m", sys.executable, __file__, "--inside", *sys.argv[1:]])
     with Cluster(2, net=NET) as cluster:
         lab = Backups(cluster)

@@ -4,18 +4,18 @@ import glob
 import json
 import os
 import re
-import shutil
 import stat
 import sys
 import types
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import loopback_net  # noqa: E402
 from api_client import kith_as, owner_token, request  # noqa: E402
-from cluster import Cluster, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
-from nats import monitor_url  # noqa: E402
+from nats import monitor_url, server_program  # noqa: E402
 
-NET = "127.8.71"
+NET = loopback_net()
 PRINTED, IN_URL = "PRINTED-SECRET", "URL-SECRET"
 FAILS = ["sh", "-c", "printf 'PRINTED%sSECRET' -; exit 1"]  # the specification does not contain what this prints
 SLEEPS = {"exec": ["sleep", "1000"]}
@@ -121,8 +121,6 @@ def monitor_status(server, path):
 def the_monitor_of_the_bus_is_below_a_secret_path(cluster):
     """Also after an upgrade: the service as earlier versions made it is replaced."""
     peer = cluster.peers[0]
-    if not shutil.which("nats-server"):
-        raise Skipped("no nats-server")
     server = wait("the bus", lambda: bus_server(peer), 120)
     secret = "/" + monitor_url(peer, server).split("/")[-1]
     expect("its pages", [monitor_status(server, path) for path in ("/", "/jsz", "/varz", "/connz", secret + "/jsz")], [404] * 4 + [200])
@@ -153,7 +151,8 @@ def the_sockets_of_haproxy_are_its_own(cluster):
 def main():
     with Cluster(2, net=NET) as cluster:
         provide_haproxy(cluster.folder)
-        cluster.peers[0].start("--tag", "role=first", "--check-scripts", *(["--messages"] if shutil.which("nats-server") else []))
+        server_program(cluster.folder)  # beside haproxy, and so in PATH
+        cluster.peers[0].start("--tag", "role=first", "--check-scripts", "--messages")
         cluster.peers[1].start()
         cluster.wait_alive(60)
         set_up(cluster)

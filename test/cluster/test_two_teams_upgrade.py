@@ -13,6 +13,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../scripts/lib"), os.path.join(HERE, "two_teams")]
 from cluster import Skipped, expect, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, run_in  # noqa: E402
+from proxied import provide_haproxy  # noqa: E402
 from teams import INGRESS, serve  # noqa: E402
 
 ROLES = 'role: a\nrules: [{may: run, on: "service:a-*"}]\n---\nrole: b\nrules: [{may: run, on: "service:b-*"}]\n'
@@ -27,6 +28,7 @@ def stored_services_keep_working():
     if not release:
         raise Skipped("$KITH_436B2A3 is not set")
     with NetworkedCluster(1) as cluster:
+        provide_haproxy(cluster.folder)
         peer, tokens = cluster.peers[0], {}
         flags = "--ingress", "%s:%d" % (peer.addr, INGRESS)
 
