@@ -89,6 +89,8 @@ foreach folder : folders + ['cmd']
     endif
 endforeach
 
+test('harness', find_program('/usr/bin/python3'), args: files('support/test_harness.py'), suite: 'unit')
+
 # Fuzz targets: test/fuzz/meson.build fills in `fuzz_targets`: {'NAME': [deps]} for fuzz_NAME.c.
 fuzz_targets = {}
 if fs.exists('fuzz/meson.build')

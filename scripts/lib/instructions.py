@@ -18,7 +18,7 @@ TUNABLES = (
 def callgrind(output: str, *options: str) -> list[str]:
     """The command that runs a program under callgrind. Dump number N is written to OUTPUT.N."""
     if not shutil.which("valgrind"):
-        raise Skipped("no valgrind: scripts/setup test installs it")
+        raise Skipped("no valgrind: scripts/setup long installs it")
     return ["env", "GLIBC_TUNABLES=" + ":".join(TUNABLES), "LD_BIND_NOW=1",
             "valgrind", "-q", "--tool=callgrind", "--vgdb=no", "--dump-line=no", "--callgrind-out-file=" + output, *options]
 

@@ -58,7 +58,7 @@ def check(root: str) -> list[str]:
 def main() -> None:
     missing = [name for name in ("flake8", "mypy", "shellcheck") if not shutil.which(name)]
     if missing:
-        print(f"skipped: no {', '.join(missing)}: run scripts/setup test")
+        print(f"skipped: no {', '.join(missing)}: run scripts/setup long")
         sys.exit(layers.SKIPPED)
     layers.finish(check(layers.ROOT), "These are the usual checks of Python and shell: repair what they name.")
 

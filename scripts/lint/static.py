@@ -1,9 +1,8 @@
 #!/usr/bin/python3
 """scripts/lint/static.py [--deep]: clang-tidy (.clang-tidy) and cppcheck find nothing in src/.
 
-By default they look only at sources that one of the last 50 commits changed, or that are not committed yet, the latest first,
-and begin with none after half a minute. With --deep they look at all, and clang-tidy's analyzer follows six times as many paths through a
-function, which takes minutes.
+By default they look only at sources that one of the last 50 commits changed, or that are not committed yet.
+With --deep they look at all, and clang-tidy's analyzer follows six times as many paths through a function.
 A file that was clean is looked at again only when it, a header that it includes, or the configuration changed;
 what is known is kept in build/.static/.
 """
@@ -14,14 +13,12 @@ import json
 import os
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import layers
 
 PATHS, DEEP_PATHS = 5000, 30000  # how many steps of one function the analyzer looks at
 RECENT = 50  # commits: more than land at once
-BUDGET_S = 30  # of a test run, which has the processors for something else, too
 TIDY = ["clang-tidy-14", "--quiet", "--extra-arg=-Wno-unknown-warning-option"]
 CPPCHECK = ["cppcheck", "--quiet", "--enable=warning,performance,portability", "--inline-suppr", "--std=c17",
             "--error-exitcode=1", "--template={file}:{line}: {message} [{id}]", "-I", "src", "-I", "include",
@@ -83,13 +80,11 @@ def recent(root):
     return list(dict.fromkeys(changed.split("\n")))
 
 
-def tidy(root, build, sources, paths=DEEP_PATHS, until=float("inf")):
-    """Yields each source with what clang-tidy says of it: nothing when it is clean, None when the time was over. One a core at a time."""
+def tidy(root, build, sources, paths=DEEP_PATHS):
+    """Yields each source with what clang-tidy says of it: nothing when it is clean. One a core at a time."""
     bound = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={paths}")]
 
     def one(source):
-        if time.monotonic() > until:
-            return source, None
         status, text = run([*TIDY, *bound, "-p", build, source], root)
         return source, "" if status == 0 else text
 
@@ -121,18 +116,12 @@ def check(root, build, deep):
     clean = {s: p for s, p in known_clean(path).items() if prints.get(s) == p}
     problems = []
     wanted = [s for s in (sorted(prints) if deep else recent(root)) if s in prints and s not in clean]
-    until = float("inf") if deep else time.monotonic() + BUDGET_S
-    left, tidy_ones = 0, []
-    for source, said in tidy(root, build, wanted, DEEP_PATHS if deep else PATHS, until):
-        if said is None:
-            left += 1
-            continue
+    tidy_ones = []
+    for source, said in tidy(root, build, wanted, DEEP_PATHS if deep else PATHS):
         if said:
             problems.append(said.strip())
             continue
         tidy_ones.append(source)
-    if left:
-        print(f"{left} of {len(wanted)} sources were not looked at in {BUDGET_S} s: scripts/soak static looks at all")
     words = cppcheck(root, build, sorted(prints) if deep else tidy_ones) if deep or tidy_ones else ""
     if not words:
         clean.update((source, prints[source]) for source in tidy_ones)

@@ -164,7 +164,7 @@ static void play(uint64_t seed)
 
 static void never_two_are_active(void **state)
 {
-    uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 4);
+    uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 10);
 
     (void)state;
     for (uint64_t i = 0; i < count; i++)

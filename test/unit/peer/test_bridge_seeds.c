@@ -220,7 +220,7 @@ static void play(uint64_t seed)
 
 static void what_stays_stays_and_the_rest_is_found(void **state)
 {
-    uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 12);
+    uint64_t first = number_of("KITH_SEED", 1), count = number_of("KITH_SEEDS", 30);
 
     (void)state;
     for (uint64_t i = 0; i < count; i++)

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define RECORDS 3000
-#define CASES   200000 /* of each law */
+#define CASES   1000000 /* of each law */
 
 struct pool {
     struct buf bytes[RECORDS];

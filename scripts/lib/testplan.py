@@ -1,0 +1,173 @@
+"""Lists the tests of scripts/test as jobs, with their tier and their expected duration.
+
+A test is named SUITE/NAME. It belongs to the tier `long` if NAME starts with `long_` or test/long.txt lists it, and
+otherwise to the tier `quick`. test/durations.txt has the measured durations, which decide only the order and the
+number of tests that run at the same time.
+"""
+import glob
+import json
+import os
+import subprocess
+
+import layers
+from layers import ROOT
+from scheduler import Job, Result
+
+TIERS = ["quick", "long"]
+SUITES = ["unit", "lint", "sim", "cluster", "fuzz"]
+LONG_TESTS = "test/long.txt"
+DURATIONS = "test/durations.txt"
+DURATIONS_HEADER = "# Written by `scripts/test --record`: name, seconds, CPU seconds. Unit tests under a second are omitted.\n"
+UNMEASURED = {"unit": (0.5, 0.25)}  # seconds and CPU seconds
+UNMEASURED_DEFAULT = (60.0, 30.0)
+
+REAL_TIME_TIMEOUT_S = 1800
+BATCH_TIMEOUT_S = 3600  # a batch job gets only the CPU time that real-time jobs leave
+
+# Unit tests of these directories use no clock or socket, so they do not depend on timing.
+COMPUTE_ONLY = {directory.replace("/", "-") for directory in layers.PURE | {"sim", "spec", "view", "jsonschema", "metrics/forecast"}}
+
+# The mesh has fixed addresses, 127.77.0.0/16, and these tests use them outside a network namespace.
+USE_MESH_ADDRESSES = {"cluster/test_mesh.py", "cluster/test_mesh_tls.py", "cluster/test_exposure.py", "cluster/long_autoscaling.py"}
+
+BUILDS = {
+    "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "replays",
+                      "test/test-control-copy_seeds", "test/test-control-volumes"],
+    "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
+    "build/fuzz": ["scripts/fuzz", "--quick", "--build-only"],
+}
+NEED_RELEASE = {"cluster/long_cost.py", "lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_volume_seeds"}
+TEST_UPGRADES = {"cluster/long_image_layers.py", "cluster/test_ingress.py", "cluster/test_logs_upgrade.py", "cluster/test_network_hosts.py",
+                 "cluster/test_two_teams_upgrade.py", "cluster/test_voter_rule.py"}
+
+# Options of scripts/sweep. Sanitizers check the code that every seed runs, and the release build has the many seeds.
+SANITIZED_SWEEPS = {
+    "sweep": "--seeds 2",
+    "sweep-churn": "--seeds 6 --churn",
+    "long_sweep-sanitized": "--from 3 --seeds 6",
+}
+RELEASE_SWEEPS = {
+    "long_sweep": "--from 9 --seeds 42",
+    "long_sweep-jobs": "--seeds 20 -- --jobs",
+    "long_sweep-leases": "--seeds 30 --leases",
+    "long_sweep-churn": "--seeds 150 --churn",
+    "long_sweep-moves": "--seeds 150 --churn --moves",
+    "long_planted-faults": "--planted",
+}
+FUZZ_SECONDS = 2  # for each target
+
+
+def job(name: str, command: list[str], real_time: bool = False, after: str = "") -> Job:
+    after = after or ("build/release" if name in NEED_RELEASE else "")
+    return Job(name, command, ROOT, REAL_TIME_TIMEOUT_S if real_time else BATCH_TIMEOUT_S, real_time,
+               after=(after,) if after else (), lock="mesh" if name in USE_MESH_ADDRESSES else "")
+
+
+def unit_tests(build: str) -> list[Job]:
+    listed = subprocess.run(["meson", "introspect", "--tests", build], cwd=ROOT, stdout=subprocess.PIPE, check=True)
+    jobs = []
+    for test in json.loads(listed.stdout):
+        real_time = COMPUTE_ONLY.isdisjoint(suite.partition(":")[2] for suite in test["suite"])
+        found = job("unit/" + test["name"], test["cmd"], real_time)
+        found.directory = test["workdir"] or os.path.join(ROOT, build)
+        found.environment = test["env"]
+        if real_time:
+            found.timeout_s = 3 * test["timeout"]
+        jobs.append(found)
+    return jobs
+
+
+def has_commit(commit: str) -> bool:
+    """False in a shallow clone or an unpacked archive, where the tests of an upgrade skip themselves."""
+    return subprocess.run(["git", "cat-file", "-e", commit + "^{commit}"], cwd=ROOT, capture_output=True, check=False).returncode == 0
+
+
+def test_programs(suite: str, build: str) -> list[Job]:
+    """One that is not executable is listed too, and fails: otherwise nobody would notice that it never runs."""
+    paths = [path for prefix in ("test_*", "long_*") for path in sorted(glob.glob(os.path.join(ROOT, "test", suite, prefix)))]
+    jobs = [job(f"{suite}/{os.path.basename(path)}", [path], suite == "cluster") for path in paths if os.path.isfile(path)]
+    for found in jobs:
+        found.environment = {"KITH_BUILD": os.path.join(ROOT, build), "KITH_RELEASE": os.path.join(ROOT, "build")}
+        if found.name in TEST_UPGRADES and has_commit("436b2a3"):
+            found.after = ("build/436b2a3",)
+            found.environment["KITH_436B2A3"] = os.path.join(ROOT, "build/release-436b2a3/build")
+    return jobs
+
+
+def sweeps(build: str) -> list[Job]:
+    def sweep(name: str, options: str, directory: str, after: str) -> Job:
+        return job("sim/" + name, ["scripts/sweep", "--build", directory, *options.split()], after=after)
+
+    return ([sweep(name, options, build, "") for name, options in SANITIZED_SWEEPS.items()] +
+            [sweep(name, options, "build", "build/release") for name, options in RELEASE_SWEEPS.items()])
+
+
+def lints() -> list[Job]:
+    paths = sorted(glob.glob(os.path.join(ROOT, "scripts/lint/*.py")))
+    return [job("lint/" + os.path.basename(path), [path]) for path in paths]
+
+
+def fuzzing() -> list[Job]:
+    """libFuzzer counts wall-clock time, so a target that waits for a CPU would try fewer inputs."""
+    targets = [os.path.basename(path)[len("fuzz_"):-len(".c")] for path in sorted(glob.glob(os.path.join(ROOT, "test/fuzz/fuzz_*.c")))]
+    command = ["scripts/fuzz", "--quick", "--no-build", "--seconds", str(FUZZ_SECONDS)]
+    return [job("fuzz/long_" + target, [*command, target], real_time=True, after="build/fuzz") for target in targets]
+
+
+def tests(suites: list[str], build: str) -> list[Job]:
+    """All tests of these suites, in both tiers. For the unit suite, `build` must be configured."""
+    listers = {"unit": lambda: unit_tests(build), "lint": lints, "sim": lambda: test_programs("sim", build) + sweeps(build),
+               "cluster": lambda: test_programs("cluster", build), "fuzz": fuzzing}
+    return [found for suite in suites for found in listers[suite]()]
+
+
+def suite_of(name: str) -> str:
+    return name.partition("/")[0]
+
+
+def rows(path: str) -> list[list[str]]:
+    lines = (line.partition("#")[0].split() for line in layers.read(ROOT, path).splitlines())
+    return [line for line in lines if line]
+
+
+def listed_as_long() -> set[str]:
+    return {row[0] for row in rows(LONG_TESTS)}
+
+
+def in_tiers(jobs: list[Job], tiers: list[str]) -> list[Job]:
+    listed = listed_as_long()
+    return [found for found in jobs if ("long" if found.name in listed or "/long_" in found.name else "quick") in tiers]
+
+
+def stale_entries(suites: list[str], jobs: list[Job]) -> list[str]:
+    """Names in test/long.txt without a test. After a rename, the test would silently join the quick tier."""
+    return sorted(name for name in listed_as_long() - {found.name for found in jobs} if suite_of(name) in suites)
+
+
+def durations() -> dict[str, tuple[float, float]]:
+    return {name: (float(seconds), float(cpu_seconds)) for name, seconds, cpu_seconds in rows(DURATIONS)}
+
+
+def ready_to_run(jobs: list[Job]) -> list[Job]:
+    """The tests with the builds that they need, and with their expected durations."""
+    needed = {name for found in jobs for name in found.after}
+    jobs = jobs + [job(name, command) for name, command in BUILDS.items() if name in needed]
+    measured = durations()
+    for found in jobs:
+        found.seconds, found.cpu_seconds = measured.get(found.name, UNMEASURED.get(suite_of(found.name), UNMEASURED_DEFAULT))
+    return jobs
+
+
+def record(results: list[Result], complete: bool) -> None:
+    """Updates the durations of the jobs that passed. After a complete run, it also drops the names that no longer exist."""
+    names = {result.job.name for result in results}
+    measured = {name: figures for name, figures in durations().items() if name in names or not complete}
+    for result in results:
+        if result.status == 0:
+            # The wall-clock time of a batch job depends on what else ran.
+            measured[result.job.name] = (max(result.seconds if result.job.real_time else result.cpu_seconds, 0.1), result.cpu_seconds)
+    with open(os.path.join(ROOT, DURATIONS), "w", encoding="utf-8") as file:
+        file.write(DURATIONS_HEADER)
+        for name, (seconds, cpu_seconds) in sorted(measured.items()):
+            if seconds >= 1 or suite_of(name) != "unit":
+                file.write(f"{name} {seconds:.1f} {cpu_seconds:.1f}\n")

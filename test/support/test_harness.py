@@ -1,0 +1,127 @@
+#!/usr/bin/python3
+"""The test harness itself: the scheduler of scripts/test, its selection of tests, and the loopback addresses."""
+import os
+import random
+import sys
+import tempfile
+import unittest
+from unittest import mock
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+import addresses  # noqa: E402
+import scheduler  # noqa: E402
+import suites  # noqa: E402
+import testplan  # noqa: E402
+from scheduler import Job  # noqa: E402
+
+
+def shell(name, script="true", timeout_s=60, **more):
+    return Job(name, ["sh", "-c", script], "/", timeout_s, **more)
+
+
+def results(*jobs):
+    return {result.job.name: result for result in scheduler.run(list(jobs), cpus=2)}
+
+
+def random_jobs(draw):
+    jobs = []
+    for number in range(draw.randrange(1, 60)):
+        seconds = draw.uniform(1, 100)
+        jobs.append(shell(str(number), real_time=draw.random() < 0.6, seconds=seconds, cpu_seconds=seconds * draw.choice([0.01, 0.3, 2]),
+                          lock=draw.choice(["", "", "a", "b"]), after=(draw.choice(jobs).name,) if jobs and draw.random() < 0.2 else ()))
+    return jobs
+
+
+class Scheduler(unittest.TestCase):
+    def assert_within_limits(self, running, cpus):
+        real_time = [job for job in running if job.real_time]
+        locks = [job.lock for job in running if job.lock]
+        self.assertEqual(len(locks), len(set(locks)))
+        self.assertLessEqual(len(running) - len(real_time), cpus)
+        self.assertLessEqual(len(real_time), scheduler.REAL_TIME_JOBS_PER_CPU * cpus)
+        if len(real_time) > 1:
+            self.assertLessEqual(sum(job.load for job in real_time), scheduler.REAL_TIME_SHARE * cpus + 1e-9)
+
+    def test_every_job_runs_and_no_limit_is_exceeded(self):
+        for seed in range(200):
+            with self.subTest(seed=seed):
+                draw = random.Random(seed)
+                waiting, running, succeeded, cpus = scheduler.in_order(random_jobs(draw)), [], set(), draw.randrange(1, 5)
+                while waiting:
+                    while job := scheduler.next_job(waiting, running, succeeded, cpus):
+                        self.assertTrue(succeeded.issuperset(job.after))
+                        waiting.remove(job)
+                        running.append(job)
+                        self.assert_within_limits(running, cpus)
+                    succeeded.add(running.pop(draw.randrange(len(running))).name)
+
+    def test_prerequisites_start_first_and_then_the_longest(self):
+        jobs = [shell("short", seconds=1), shell("long", seconds=9, after=("build",)), shell("build", seconds=2), shell("mid", seconds=5)]
+        self.assertEqual([job.name for job in scheduler.in_order(jobs)], ["build", "long", "mid", "short"])
+
+    def test_a_result_has_the_status_and_both_streams(self):
+        result = results(shell("a", "echo $WORD; echo two >&2; exit 3", environment={"WORD": "one"}))["a"]
+        self.assertEqual((result.status, result.output), (3, "one\ntwo\n"))
+
+    def test_only_batch_jobs_have_a_low_priority(self):
+        found = results(shell("batch", "nice"), shell("real time", "nice", real_time=True))
+        self.assertEqual(int(found["real time"].output), os.nice(0))
+        self.assertEqual(int(found["batch"].output), min(os.nice(0) + scheduler.BATCH_NICE, 19))
+
+    def test_a_timeout_fails_the_job(self):
+        result = results(shell("a", "sleep 600", timeout_s=0.1))["a"]
+        self.assertNotEqual(result.status, 0)
+        self.assertIn("timeout", result.output)
+
+    def test_a_failed_prerequisite_fails_the_job_without_running_it(self):
+        result = results(shell("build", "false"), shell("a", "echo ran", after=("build",)))["a"]
+        self.assertEqual((result.status, result.output), (1, "not run, because it needs build"))
+
+    def test_a_program_that_is_not_executable_fails(self):
+        with tempfile.NamedTemporaryFile() as program:
+            for real_time in (True, False):
+                self.assertNotEqual(results(Job("a", [program.name], "/", 60, real_time))["a"].status, 0)
+
+
+class Selection(unittest.TestCase):
+    SUITES = ["lint", "sim", "cluster", "fuzz"]
+
+    def names(self, *words):
+        return {test.name for test in suites.select(list(words), suites.suites_named(words, self.SUITES), "build-test")}
+
+    def test_each_test_is_in_exactly_one_tier(self):
+        self.assertEqual(self.names(), self.names("quick"))
+        self.assertEqual(self.names("quick") & self.names("long"), set())
+        self.assertEqual(self.names("quick") | self.names("long"), {test.name for test in testplan.tests(self.SUITES, "build-test")})
+
+    def test_a_suite_has_both_tiers_unless_one_is_named(self):
+        self.assertEqual(self.names("sim"), self.names("quick", "sim") | self.names("sim", "long"))
+        self.assertIn("sim/long_sweep", self.names("sim") - self.names("quick", "sim"))
+
+    def test_one_test_can_be_named(self):
+        self.assertEqual(self.names("cluster/long_cost.py", "lint/docs.py"), {"cluster/long_cost.py", "lint/docs.py"})
+
+    def test_a_mistyped_word_is_refused(self):
+        for word in ("lnog", "cluster/test_nothing.py", "--recrod"):
+            self.assertRaises(suites.UsageError, self.names, word)
+
+    def test_a_stale_entry_of_the_long_list_is_refused(self):
+        with mock.patch("testplan.listed_as_long", return_value={"cluster/test_renamed.py"}):
+            self.assertRaisesRegex(suites.UsageError, "test_renamed", self.names)
+
+    def test_the_plan_names_only_tests_that_exist(self):
+        self.assertLessEqual(testplan.USE_MESH_ADDRESSES | testplan.NEED_RELEASE | testplan.TEST_UPGRADES, self.names("quick", "long"))
+
+    def test_the_quick_tier_needs_no_further_build(self):
+        self.assertEqual([test.name for test in suites.select([], self.SUITES, "build-test") if test.after], [])
+
+
+class Addresses(unittest.TestCase):
+    def test_a_network_is_handed_out_once(self):
+        with mock.patch("addresses.BYTES", [98, 99]), mock.patch("addresses.ATTEMPTS", 1000):
+            self.assertEqual(len({addresses.loopback_net() for _ in range(4)}), 4)
+            self.assertRaisesRegex(OSError, "no free", addresses.loopback_net)
+
+
+if __name__ == "__main__":
+    unittest.main()
