@@ -12,6 +12,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 from addresses import loopback_net
@@ -24,6 +25,10 @@ SLOWEST_POLL_S = 0.25 if "KITH_RELEASE" in os.environ else 0
 SKIPPED = 77  # exit status of a test program that could do nothing here
 # What a daemon frees is given out again soon, so that one built with AddressSanitizer grows only when it leaks.
 SANITIZER = "quarantine_size_mb=1:thread_local_quarantine_size_kb=64"
+# A sanitized kith takes five times the CPU time to start. In the long tier, a poll that is repeated uses this program instead.
+POLLING_KITH = os.environ.get("KITH_POLLING")
+
+_polling = threading.local()
 
 
 class Failed(Exception):
@@ -39,13 +44,18 @@ def wait(what, look, seconds, poll_s=POLL_S):
     start = time.monotonic()
     end = start + seconds
     last = None
+    outer = repeated = getattr(_polling, "repeated", False)
     while True:
         try:
+            _polling.repeated = repeated
             found = look()
             if found:
                 return found
         except Failed as e:
             last = e
+        finally:
+            _polling.repeated = outer
+        repeated = True
         if time.monotonic() > end:
             raise Failed("waited %g s in vain for: %s%s" % (seconds, what, " (%s)" % last if last else ""))
         slower = min(SLOWEST_POLL_S, (time.monotonic() - start) / 6) if poll_s == POLL_S else 0
@@ -219,7 +229,8 @@ class Cluster:
 
     def kith(self, *words, addr=None, timeout=30, check=True):
         """Runs kith; its standard output. Failed with its own words when it does not exit with 0."""
-        command = [self.program("kith")]
+        polls = POLLING_KITH and getattr(_polling, "repeated", False) and self.build == os.environ.get("KITH_BUILD")
+        command = [POLLING_KITH if polls else self.program("kith")]
         if addr:
             command += ["-a", addr]
         env = {**os.environ, "KITH_DIR": self.operator}

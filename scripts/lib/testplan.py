@@ -31,12 +31,12 @@ COMPUTE_ONLY = {directory.replace("/", "-") for directory in layers.PURE | {"sim
 USE_MESH_ADDRESSES = {"cluster/test_mesh.py", "cluster/test_mesh_tls.py", "cluster/test_exposure.py", "cluster/long_autoscaling.py"}
 
 BUILDS = {
-    "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "replays",
+    "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn", "replays",
                       "test/test-control-copy_seeds", "test/test-control-volumes"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
     "build/fuzz": ["scripts/fuzz", "--quick", "--build-only"],
 }
-NEED_RELEASE = {"cluster/long_cost.py", "lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_volume_seeds"}
+NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_volume_seeds"}
 TEST_UPGRADES = {"cluster/long_image_layers.py", "cluster/test_ingress.py", "cluster/test_logs_upgrade.py", "cluster/test_network_hosts.py",
                  "cluster/test_two_teams_upgrade.py", "cluster/test_voter_rule.py"}
 
@@ -88,8 +88,11 @@ def test_programs(suite: str, build: str) -> list[Job]:
     jobs = [job(f"{suite}/{os.path.basename(path)}", [path], suite == "cluster") for path in paths if os.path.isfile(path)]
     for found in jobs:
         found.environment = {"KITH_BUILD": os.path.join(ROOT, build), "KITH_RELEASE": os.path.join(ROOT, "build")}
+    for found in in_tiers(jobs, ["long"]) if suite == "cluster" else []:
+        found.after = ("build/release",)
+        found.environment["KITH_POLLING"] = os.path.join(ROOT, "build/kith")
         if found.name in TEST_UPGRADES and has_commit("436b2a3"):
-            found.after = ("build/436b2a3",)
+            found.after += ("build/436b2a3",)
             found.environment["KITH_436B2A3"] = os.path.join(ROOT, "build/release-436b2a3/build")
     return jobs
 
