@@ -11,6 +11,7 @@ import up  # noqa: E402
 from bench_access import access  # noqa: E402
 from bench_bridge import bridge  # noqa: E402
 from bench_checks import checks  # noqa: E402
+from bench_cluster import PARTS as CLUSTER_PARTS, cluster as large_cluster  # noqa: E402
 from bench_containers import containers  # noqa: E402
 from bench_data import PARTS as DATA_PARTS, data  # noqa: E402
 from bench_deploy import PARTS as DEPLOY_PARTS, deploy  # noqa: E402
@@ -69,7 +70,7 @@ def compare_membership(options):
     return membership(options, lambda text: print("==> " + text, flush=True))
 
 
-BENCHES = {"data": data, "failover": of_kith(failover, 5), "membership": compare_membership, "idle": of_kith(idle, 3),
+BENCHES = {"cluster": large_cluster, "data": data, "failover": of_kith(failover, 5), "membership": compare_membership, "idle": of_kith(idle, 3),
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
            "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": messages,
@@ -112,9 +113,12 @@ def options_of(arguments):
     parser.add_argument("--seconds", type=float, default=IDLE_S)
     parser.add_argument("--pause-seconds", type=float, default=PAUSES_S)
     parser.add_argument("--instances", type=instances, default=list(INSTANCES))
+    parser.add_argument("--hosts", type=int, choices=range(10, 251), metavar="10..250")
+    parser.add_argument("--idle-seconds", type=float)
     parser.add_argument("--alone", action="store_true")
     options = parser.parse_args(arguments)
-    known = {"messages": MESSAGE_PARTS, "deploy": DEPLOY_PARTS, "data": DATA_PARTS, "logs": LOG_PARTS}.get(options.name, PARTS)
+    known = {"messages": MESSAGE_PARTS, "deploy": DEPLOY_PARTS, "data": DATA_PARTS, "logs": LOG_PARTS,
+             "cluster": CLUSTER_PARTS}.get(options.name, PARTS)
     try:
         options.rows = words(known)(options.rows) if options.rows else list(known)
     except argparse.ArgumentTypeError as e:

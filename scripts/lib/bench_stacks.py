@@ -18,6 +18,7 @@ from networked import NetworkedCluster, socket_in
 ROUNDS = 5
 PORTS = range(8100, 8110)
 START_MAX, MEMORY_MAX, NETWORK_MAX = 0.5, 0.2, 1.1
+MANY, MANY_MAX = 200, 0.4
 STREAM_S = 1.0
 ROUND_TRIPS = 3000
 CHUNK = 1 << 20
@@ -163,6 +164,43 @@ def two_hosts(rows: Rows, rounds: int) -> None:
         for _ in range(rounds):
             rows.add("two hosts", "stream by " + tunnel, "s/GiB", seconds_per_gib(a, b))
             rows.add("two hosts", "round trip by " + tunnel, "us", round_trip_us(a, b))
+
+
+def many_containers(rows: Rows, options: argparse.Namespace) -> None:
+    """A part of `scripts/bench cluster`. Both sides have the image, and are timed until they list every container as running."""
+    with NetworkedCluster(1) as cluster, DockerEngine(cluster.folder, cluster.outside) as docker:
+        project, peer = os.path.join(cluster.folder, "compose.yaml"), cluster.peers[0]
+        with open(project, "w", encoding="utf-8") as file:
+            file.write('name: many\nservices:\n  web: {image: "${IMAGE}", entrypoint: [/bin/httpd, -f, -h, /srv], stop_signal: SIGKILL,'
+                       ' deploy: {replicas: "${REPLICAS:-1}"}}\n')
+        with open(os.path.join(cluster.folder, "image.tar"), "wb") as archive:
+            archive.write(images.layer({"srv": None, "srv/ok": "ok"}))
+        docker.run("docker", "import", archive.name, "probe")
+        docker.env["IMAGE"], os.environ["IMAGE"] = "probe", cluster.probe_image()
+        cluster.start().wait_alive(60)
+
+        def on_kith(count: int) -> float:
+            begin, os.environ["REPLICAS"] = time.monotonic(), str(count)
+            peer.kith("deploy", "-f", project, timeout=600)
+            wait("the containers", lambda: sum(i["state"] == "running" for i in cluster.instances("many-web")) == count, 600, 0.1)
+            took = time.monotonic() - begin
+            peer.kith("down", "many", timeout=600)
+            return took
+
+        def on_docker(count: int) -> float:
+            begin = time.monotonic()
+            docker.run(docker.compose, "-f", project, "up", "-d", "--scale", f"web={count}", timeout_s=900)
+            wait("the containers", lambda: len(docker.run("docker", "ps", "-q").split()) == count, 600, 0.1)
+            took = time.monotonic() - begin
+            docker.run(docker.compose, "-f", project, "down", timeout_s=900)
+            return took
+
+        on_kith(1)
+        on_docker(1)
+        row = rows.row("one host", f"{MANY} containers, until all run", "s", MANY_MAX, versus=docker.version())
+        for _ in range(options.rounds or 3):
+            row.kith_values.append(on_kith(MANY))
+            row.peer_values.append(on_docker(MANY))
 
 
 def stacks(options: argparse.Namespace) -> Rows:

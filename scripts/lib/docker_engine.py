@@ -40,8 +40,8 @@ class DockerEngine:
         self.process.terminate()
         self.process.wait()
 
-    def run(self, *argv: str) -> str:
-        done = subprocess.run(argv, env=self.env, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=180)
+    def run(self, *argv: str, timeout_s: float = 180) -> str:
+        done = subprocess.run(argv, env=self.env, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=timeout_s)
         if done.returncode:
             raise Failed("%s: %s" % (" ".join(argv), done.stderr.strip()))
         return done.stdout.strip()
