@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from addresses import leave_machine_network  # noqa: E402
 from api_client import kith_as, owner_token  # noqa: E402
 from browser import Browser  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
@@ -151,6 +152,7 @@ def the_dashboard_shows_escapes(cluster):
 
 
 def main():
+    leave_machine_network()  # the service `box` makes the host set up private networks
     with Cluster(1) as cluster:
         cluster.start()
         cluster.wait_alive(60)

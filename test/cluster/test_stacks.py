@@ -282,8 +282,7 @@ def roles_are_per_stack(cluster):
 
 def imports_do_not_replace_each_other(cluster):
     """A second imported project cannot replace the first one's db, and `kith rm` takes names in any order."""
-    service = "image: '${IMAGES}:plain', network_mode: host"
-    text = "services:\n  db: {%s}\n  web: {%s, depends_on: [db]}\n" % (service, service)
+    text = "services:\n  db: {image: '${IMAGES}:plain'}\n  web: {image: '${IMAGES}:plain', depends_on: [db]}\n"
     for name, status in (("first", 0), ("second", 1)):
         p = Project(cluster, name, text)
         (p.path / "services.yaml").write_text(p.kith("import", "compose", "compose.yaml"))
