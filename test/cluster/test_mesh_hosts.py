@@ -177,8 +177,10 @@ def address_of(peer, argument):
 def reached_until(lab, what, over):
     """The service that may call gets answers at the address that it was started with, whichever that is."""
     front, end = lab.peers[0], time.monotonic() + 60
-    while not over():
-        address = address_of(front, b"100000")
+    while True:
+        address = address_of(front, b"100000")  # first, so that it is an address from before the end
+        if over():
+            return
         said = status(lab, front, address) if address else "200"
         if said != "200" and address_of(front, b"100000") == address:
             raise Failed("%s: %s answered %s" % (what, address, said))
@@ -199,6 +201,7 @@ def nobody_is_shut_out_by_the_change(lab):
     own = address_of(front, b"100000")
     front.kith("apply", os.path.join(lab.folder, "open.yaml"))
     reached_until(lab, "allow no more", lambda: address_of(front, b"100000") == shop)
+    wait("the other host to drop the list too", lambda: status(lab, front, shop) == "200", 30)  # see the known issues
     expect("by what others were started with", status(lab, front, own), "200")
 
 
