@@ -190,7 +190,7 @@ class Cluster:
         elif kind is not None:
             self.show_logs()
         if kind is None and has_private_networks() and not self.had_private_networks:
-            raise Failed("a test has changed this machine's network: use NetworkedCluster, or `network_mode: host`")
+            raise Failed("this test, or one that ran beside it, has changed the machine's network: use NetworkedCluster, or `network_mode: host`")
 
     def show_logs(self, lines=15):
         for peer in self.peers:
