@@ -9,6 +9,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../scripts/lib"))
 from cluster import expect, finish, on, story, wait  # noqa: E402
 from fetch import from_npm  # noqa: E402
+from foreign import program  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 from otlp_receiver import Receiver, definitions  # noqa: E402
 from proxied import ProxiedCluster, request  # noqa: E402
@@ -122,8 +123,12 @@ def sampling_follows_the_parent(lab):
     expect("%d of 200 are about a quarter" % len(sampled), 20 <= len(sampled) <= 85, True)
     forwarded(lab, "/", ("traceparent", "00-%s-%s-01" % ("4" * 32, PARENT)))
     expect("a sampled parent", ingress_span(lab, "4" * 32)["parentSpanId"], PARENT)
-    exported = {s["traceId"] for s in lab.receiver.spans() if s["resource"]["service.name"] == "kith-ingress"}
-    expect("the exported traces", exported & {*flags, "3" * 32}, sampled)
+
+    def exported():
+        return {s["traceId"] for s in lab.receiver.spans() if s["resource"]["service.name"] == "kith-ingress"}
+
+    wait("every sampled trace", lambda: sampled <= exported(), 60)
+    expect("the exported traces", exported() & {*flags, "3" * 32}, sampled)
 
 
 def spans_wait_for_the_receiver(lab):
@@ -180,6 +185,7 @@ def deploy(lab, modules):
 
 def main():
     definitions()
+    program(["prometheus"], "usr/bin/promtool")  # now, because nothing can be downloaded inside a host
     modules = from_npm("opentelemetry-sdk", *PACKAGES)
     with Namespaces(2, "10.84.38") as hosts, ProxiedCluster(hosts) as lab:
         with lab.inside(lab.peers[0]):

@@ -5,17 +5,19 @@ import json
 import os
 import re
 import stat
+import subprocess
 import sys
 import types
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
 from api_client import kith_as, owner_token, request  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Peer, Skipped, expect, finish, on, story, wait  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 from nats import monitor_url, server_program  # noqa: E402
 
 NET = loopback_net()
+CAN_MOUNT = subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode == 0
 PRINTED, IN_URL = "PRINTED-SECRET", "URL-SECRET"
 FAILS = ["sh", "-c", "printf 'PRINTED%sSECRET' -; exit 1"]  # the specification does not contain what this prints
 SLEEPS = {"exec": ["sleep", "1000"]}
@@ -107,6 +109,17 @@ def the_cookie_alone_is_no_session(cluster):
         expect("the key is not shown again", key in request(peer, "GET", "/ui/session", headers=cookie).text, False)
 
 
+class BusHost(Peer):
+    """Has nats-server in /usr/local/bin of its own mount namespace, where the unchanged service of the bus finds it."""
+
+    def command(self, *flags):
+        programs = os.path.join(self.cluster.folder, "bin")
+        os.makedirs(programs, exist_ok=True)
+        server_program(programs)
+        return ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /usr/local/bin && exec "$@"', programs,
+                *super().command(*flags, "--messages")]
+
+
 def bus_server(peer):
     return next((i for i in peer.ask("instances") if i["service"] == "kith-nats" and i["state"] == "running"), None)
 
@@ -121,6 +134,8 @@ def monitor_status(server, path):
 def the_monitor_of_the_bus_is_below_a_secret_path(cluster):
     """Also after an upgrade: the service as earlier versions made it is replaced."""
     peer = cluster.peers[0]
+    if not CAN_MOUNT:
+        raise Skipped("it needs a mount namespace")
     server = wait("the bus", lambda: bus_server(peer), 120)
     secret = "/" + monitor_url(peer, server).split("/")[-1]
     expect("its pages", [monitor_status(server, path) for path in ("/", "/jsz", "/varz", "/connz", secret + "/jsz")], [404] * 4 + [200])
@@ -151,8 +166,9 @@ def the_sockets_of_haproxy_are_its_own(cluster):
 def main():
     with Cluster(2, net=NET) as cluster:
         provide_haproxy(cluster.folder)
-        server_program(cluster.folder)  # beside haproxy, and so in PATH
-        cluster.peers[0].start("--tag", "role=first", "--check-scripts", "--messages")
+        if CAN_MOUNT:
+            cluster.peers[0] = BusHost(cluster, 1)
+        cluster.peers[0].start("--tag", "role=first", "--check-scripts")
         cluster.peers[1].start()
         cluster.wait_alive(60)
         set_up(cluster)

@@ -19,6 +19,21 @@ def drill_instances(lab):
     return [i for i in lab.cluster.peers[0].ask("instances") if "-drill-" in i["service"] and i["pid"]]
 
 
+def is_isolated(lab):
+    """False if the scratch container was not running all the time: the drill stops the first one before it restores."""
+    cluster, before = lab.cluster, drill_instances(lab)
+    if not before or cluster.get(cluster.host(cluster.peers[0]), before[0]["addr"], path="/ok") != "ok":
+        return False
+    [scratch], [original] = before, cluster.instances("shop-web")
+    for source, target in ((scratch, original["addr"]), (original, scratch["addr"])):
+        try:
+            answer = cluster.get(cluster.container(source), target, path="/ok", seconds=1)
+        except FileNotFoundError:
+            return False
+        assert answer != "ok", "%s reaches %s" % (source["service"], target)
+    return [i["pid"] for i in drill_instances(lab)] == [scratch["pid"]]
+
+
 def a_backup_without_the_file_fails(lab):
     """The scratch container listens, but only its host reaches it, and the published port stays with the original."""
     cluster = lab.cluster
@@ -39,12 +54,7 @@ def a_backup_without_the_file_fails(lab):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         drill = pool.submit(lab.refusal, "has not become healthy on the restored data",
                             "restore", "--drill", "shop-web", "--timeout", "15s")
-        [scratch] = wait("the scratch container", lambda: drill_instances(lab), 60)
-        wait("its server", lambda: cluster.get(cluster.host(cluster.peers[0]), scratch["addr"], path="/ok") == "ok", 10)
-        [original] = cluster.instances("shop-web")
-        for source, target in ((scratch, original["addr"]), (original, scratch["addr"])):
-            answer = cluster.get(cluster.container(source), target, path="/ok", seconds=1)
-            expect("%s reaches %s" % (source["service"], target), answer == "ok", False)
+        wait("a scratch container that runs long enough to be examined", lambda: is_isolated(lab), 60)
         expect("the published port", {cluster.get(cluster.outside, cluster.address(1), 8080, "/found") for _ in range(10)}, {"original"})
         drill.result()
 
