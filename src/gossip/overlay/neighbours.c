@@ -175,6 +175,7 @@ static void ping(const struct neighbours *n, struct turn *t, const struct ulid *
 /* NULL. */
 static struct link_request *neighbours_asked(struct neighbours *n, const struct ulid *id)
 {
+    assert(n); /* clang-tidy would take a NULL result for the address of a member of NULL */
     for (size_t i = 0; i < NEIGHBOURS_ASKS; i++) {
         if (ulid_equal(&n->asks[i].id, id))
             return &n->asks[i];
