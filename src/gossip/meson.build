@@ -11,6 +11,7 @@ kith_gossip = static_library(
         'membership/gossip_request.c', 'membership/seeds.c', 'membership/rekey.c', 'membership/rotated.c', 'membership/self.c',
         'overlay/nearby.c', 'overlay/neighbours.c', 'overlay/scout.c',
         'overlay/subs.c',
+        'broadcast/cast_queue.c',
         'broadcast/missing.c', 'broadcast/origins.c', 'broadcast/overlay.c', 'broadcast/relay.c', 'broadcast/broadcast.c',
         'broadcast/broadcast_tree.c',
         'topics/topic_routing.c', 'topics/fanout.c', 'topics/interest.c', 'topics/listener.c', 'topics/listener_requests.c',

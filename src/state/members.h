@@ -73,6 +73,7 @@ struct members;
 #define FEATURE_IMAGES      4 /* table image, streams for images, container_spec.digest */
 #define FEATURE_LOG_LISTS   4 /* message list_logs */
 #define FEATURE_BACKUPS     4 /* table backup */
+#define FEATURE_CASTS       4 /* message casts */
 #define FEATURE_MESH        2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {

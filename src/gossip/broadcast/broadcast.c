@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/tree.h"
+#include "gossip/broadcast/cast_queue.h"
 #include "gossip/broadcast/missing.h"
 #include "gossip/broadcast/origins.h"
 
@@ -20,8 +21,9 @@ struct message {
     struct cast cast; /* hops as it was received */
     struct arena mem;
     kith_time at_us;
-    uint64_t wait;  /* store token of an own one: whatever tells of it waits */
-    uint32_t there; /* slots whose neighbours hold it */
+    kith_time announced_us; /* of one that was missing, until the tree delivers it; else 0 */
+    uint64_t wait;          /* store token of an own one: whatever tells of it waits */
+    uint32_t there;         /* slots whose neighbours hold it */
     struct message *next;
     TREE_ENTRY(message) by_id;
 };
@@ -53,6 +55,10 @@ struct broadcast {
     uint32_t haves_n;
     kith_time have_us, had_us; /* when to announce; when it was done last */
     struct token_bucket pulls;
+    kith_time arrived_us; /* the latest new broadcast */
+    kith_time busy_until_us;
+    struct cast_queue queues[NEIGHBOURS_MAX];
+    kith_time forward_us; /* when to send the queues; KITH_NEVER: they are empty */
 };
 
 /* ---- life ---- */
@@ -64,7 +70,7 @@ struct broadcast *broadcast_new(struct core *core, const struct neighbours *link
     s->core = core;
     s->links = links;
     s->tree = tree;
-    s->missing.due_us = s->have_us = KITH_NEVER;
+    s->missing.due_us = s->have_us = s->forward_us = KITH_NEVER;
     return s;
 }
 
@@ -94,7 +100,9 @@ void broadcast_stop(struct broadcast *s)
         drop_oldest(s);
     origins_deinit(&s->origins);
     s->missing.count = s->haves_n = 0;
-    s->missing.due_us = s->have_us = KITH_NEVER;
+    for (int i = 0; i < NEIGHBOURS_MAX; i++)
+        cast_queue_clear(&s->queues[i]);
+    s->missing.due_us = s->have_us = s->forward_us = KITH_NEVER;
     s->on = false;
 }
 
@@ -156,6 +164,18 @@ static struct message *keep(struct broadcast *s, struct turn *t, const struct ca
     return m;
 }
 
+static bool is_busy(const struct broadcast *s, kith_time now_us)
+{
+    return now_us < s->busy_until_us;
+}
+
+static void count_arrival(struct broadcast *s, kith_time now_us)
+{
+    if (s->arrived_us != 0 && now_us - s->arrived_us < BROADCAST_BUSY)
+        s->busy_until_us = now_us + BROADCAST_GATHER_BUSY;
+    s->arrived_us = now_us;
+}
+
 /* ---- announcing ---- */
 
 static void announce(struct broadcast *s, struct turn *t)
@@ -174,11 +194,13 @@ static void announce(struct broadcast *s, struct turn *t)
 
 static void have(struct broadcast *s, struct turn *t, const struct cast_id *id)
 {
+    kith_time gather_us = is_busy(s, t->now_us) ? BROADCAST_GATHER_BUSY : BROADCAST_GATHER;
+
     s->haves[s->haves_n++] = *id;
-    if (s->haves_n == HAVE_IDS_MAX_ITEMS || t->now_us - s->had_us >= BROADCAST_GATHER)
+    if (s->haves_n == HAVE_IDS_MAX_ITEMS || t->now_us - s->had_us >= gather_us)
         announce(s, t);
     else if (s->have_us == KITH_NEVER)
-        s->have_us = s->had_us + BROADCAST_GATHER;
+        s->have_us = s->had_us + gather_us;
 }
 
 /* ---- sending on ---- */
@@ -212,6 +234,23 @@ static uint32_t everybody(const struct broadcast *s)
     return slots;
 }
 
+static bool reads_casts(const struct broadcast *s, int slot)
+{
+    const struct member *m = members_get(s->core->members, &s->links->slots[slot].id);
+    return m && m->row && m->row->feature >= FEATURE_CASTS;
+}
+
+static void forward(struct broadcast *s, struct turn *t, int slot, struct bytes payload)
+{
+    /* What waits for the disk would hold up the others in its frame. */
+    if (is_busy(s, t->now_us) && t->out->wait == 0 && reads_casts(s, slot)) {
+        cast_queue_add(&s->queues[slot], s->links, t, slot, payload);
+        s->forward_us = kith_time_min(s->forward_us, t->now_us);
+    } else {
+        neighbours_send(s->links, t, slot, WIRE_CAST, payload);
+    }
+}
+
 static void pass_on(struct broadcast *s, struct turn *t, struct message *m)
 {
     bool seeds = m->cast.hops < seeding_hops(s);
@@ -222,7 +261,7 @@ static void pass_on(struct broadcast *s, struct turn *t, struct message *m)
     encode(&payload, m, false);
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (to & 1u << i)
-            neighbours_send(s->links, t, i, WIRE_CAST, buf_bytes(&payload));
+            forward(s, t, i, buf_bytes(&payload));
     }
     m->there |= to;
     buf_deinit(&payload);
@@ -241,9 +280,10 @@ void broadcast_say(struct broadcast *s, struct turn *t, const struct bytes *reco
     pass_on(s, t, keep(s, t, &cast));
 }
 
-static void miss(struct broadcast *s, const struct cast_id *id, int slot, kith_time due_us)
+static void miss(struct broadcast *s, const struct turn *t, const struct cast_id *id, int slot,
+                 kith_time due_us)
 {
-    if (!missing_add(&s->missing, id, slot, due_us))
+    if (!missing_add(&s->missing, id, slot, t->now_us, due_us))
         s->core->counts.payloads_missed++;
 }
 
@@ -255,7 +295,7 @@ static void find_gap(struct broadcast *s, struct turn *t, const struct cast_id *
         before.seq--;
         if (was_seen(s, &before))
             return;
-        miss(s, &before, slot, t->now_us + GAP_WAIT);
+        miss(s, t, &before, slot, t->now_us + GAP_WAIT);
     }
 }
 
@@ -276,6 +316,14 @@ static void send_prune(struct broadcast *s, struct turn *t, int slot)
     buf_deinit(&payload);
 }
 
+/* The tree has delivered it. A single late one is a lost packet, and says nothing about the next. */
+static void measure_lag(struct broadcast *s, const struct turn *t, struct message *m)
+{
+    if (m->announced_us != 0 && is_busy(s, t->now_us))
+        missing_saw_lag(&s->missing, t->now_us - m->announced_us, t->now_us);
+    m->announced_us = 0;
+}
+
 static void take_cast(struct broadcast *s, struct turn *t, const struct incoming *in, int slot,
                       const struct cast *cast, struct cast *ret_new)
 {
@@ -286,6 +334,8 @@ static void take_cast(struct broadcast *s, struct turn *t, const struct incoming
         struct message *m = find_message(s, &cast->id);
         if (m)
             m->there |= from;
+        if (m && !cast->pulled)
+            measure_lag(s, t, m);
         if (slot >= 0 && !cast->pulled && cast->hops > seeding_hops(s) &&
             !(broadcast_tree_eager(s->tree) & from))
             send_prune(s, t, slot);
@@ -297,14 +347,18 @@ static void take_cast(struct broadcast *s, struct turn *t, const struct incoming
         return;
     }
     s->core->counts.payloads_new++;
+    count_arrival(s, t->now_us);
     origins_mark(&s->origins, &cast->id);
     if (slot >= 0)
         find_gap(s, t, &cast->id, slot);
     struct message *m = keep(s, t, cast);
     struct missing_cast *l = missing_find(&s->missing, &cast->id);
     m->there = from | (l ? l->announced : 0);
+    m->announced_us = l ? l->since_us : 0;
     if (l)
         missing_drop(&s->missing, l);
+    if (!cast->pulled)
+        measure_lag(s, t, m);
     s->arrived = m;
     *ret_new = *cast;
 }
@@ -335,7 +389,7 @@ static void take_have(struct broadcast *s, struct turn *t, int slot, const struc
         if (m)
             m->there |= 1u << slot;
         else if (!was_seen(s, &have->ids[i]))
-            miss(s, &have->ids[i], slot, eager ? soon_us : late_at(s, t, &have->ids[i]));
+            miss(s, t, &have->ids[i], slot, eager ? soon_us : late_at(s, t, &have->ids[i]));
     }
 }
 
@@ -404,6 +458,7 @@ void broadcast_gone(struct broadcast *s, int slot)
     for (struct message *m = s->oldest; m; m = m->next)
         m->there &= others;
     missing_gone(&s->missing, slot);
+    cast_queue_clear(&s->queues[slot]);
 }
 
 void broadcast_made(struct broadcast *s, struct turn *t, int slot)
@@ -429,6 +484,9 @@ void broadcast_made(struct broadcast *s, struct turn *t, int slot)
 
 void broadcast_time(struct broadcast *s, struct turn *t)
 {
+    for (int i = 0; s->forward_us != KITH_NEVER && i < NEIGHBOURS_MAX; i++)
+        cast_queue_send(&s->queues[i], s->links, t, i);
+    s->forward_us = KITH_NEVER;
     if (t->now_us >= s->have_us)
         announce(s, t);
     if (t->now_us >= s->missing.due_us)
@@ -437,5 +495,5 @@ void broadcast_time(struct broadcast *s, struct turn *t)
 
 kith_time broadcast_deadline(const struct broadcast *s)
 {
-    return kith_time_min(s->have_us, s->missing.due_us);
+    return kith_time_min(s->forward_us, kith_time_min(s->have_us, s->missing.due_us));
 }

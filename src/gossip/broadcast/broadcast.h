@@ -21,6 +21,13 @@
  * costs about one copy. When probes return late, as they do under packet loss, it is one in BROADCAST_SEEDS_LOSS
  * (core_sees_loss()). A gap in an origin's numbers is pulled from the sender of the next broadcast.
  *
+ * A peer is busy while broadcasts arrive less than BROADCAST_BUSY apart. It then saves frames in three ways:
+ *
+ * - It forwards at its next time event, which is due at once. So the broadcasts that had already arrived share a frame
+ *   (cast_queue.h), and none waits for one that has not.
+ * - It gathers announcements for BROADCAST_GATHER_BUSY.
+ * - It does not pull what the tree is only slow to deliver (missing.h).
+ *
  * Source: Plumtree (Leitao, Pereira, Rodrigues, 2007) for eager and lazy links, announcements and grafts. Here a graft
  * only pulls a payload; the beacons maintain the tree.
  *
@@ -42,7 +49,9 @@
 #define BROADCAST_LATE_MAX   (600 * KITH_MS)
 /* Announcements go at once after a quiet time, and else gathered so long: under loss each frame on a connection
  * holds up those behind it, and pulls wait longer than this anyway. */
-#define BROADCAST_GATHER (50 * KITH_MS)
+#define BROADCAST_GATHER      (50 * KITH_MS)
+#define BROADCAST_GATHER_BUSY (250 * KITH_MS)
+#define BROADCAST_BUSY        (100 * KITH_MS)
 /* Pulled broadcasts that are sent a second, and at once after a quiet time. */
 #define BROADCAST_PULLS       500
 #define BROADCAST_PULLS_BURST 1000

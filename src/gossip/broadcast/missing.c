@@ -20,7 +20,8 @@ void missing_drop(struct missing *m, struct missing_cast *l)
     *l = m->items[--m->count];
 }
 
-bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_time due_us)
+bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_time now_us,
+                 kith_time due_us)
 {
     struct missing_cast *l = missing_find(m, id);
     if (!l) {
@@ -28,12 +29,30 @@ bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_tim
             return false;
         }
         l = &m->items[m->count++];
-        *l = (struct missing_cast){.id = *id, .due_us = KITH_NEVER};
+        *l = (struct missing_cast){.id = *id, .since_us = now_us, .due_us = KITH_NEVER};
     }
     l->announced |= 1u << slot;
     l->due_us = kith_time_min(l->due_us, due_us);
     m->due_us = kith_time_min(m->due_us, l->due_us);
     return true;
+}
+
+/* The largest recent lag counts. It is forgotten when no similar one has followed for twice as long. */
+void missing_saw_lag(struct missing *m, kith_time lag_us, kith_time now_us)
+{
+    lag_us = kith_time_min(lag_us, MISSING_LAG_MAX);
+    if (now_us >= m->lag_until_us || lag_us > m->lag_us)
+        m->lag_us = lag_us;
+    if (2 * lag_us >= m->lag_us)
+        m->lag_until_us = now_us + 2 * m->lag_us;
+}
+
+static void wait_for_the_tree(const struct missing *m, struct missing_cast *l)
+{
+    kith_time until_us = kith_time_min(l->since_us + 2 * m->lag_us, m->lag_until_us);
+
+    if (l->pulls == 0 && until_us > l->due_us)
+        l->due_us = until_us;
 }
 
 /* The nearest that announced it and was not asked yet; when all were, they are asked again. */
@@ -69,6 +88,7 @@ void missing_pull(struct missing *m, struct core *core, const struct neighbours 
     m->due_us = KITH_NEVER;
     for (uint32_t i = 0; i < m->count;) {
         struct missing_cast *l = &m->items[i];
+        wait_for_the_tree(m, l);
         int slot = l->due_us <= t->now_us ? whom_to_ask(links, l) : -1;
         if (l->due_us <= t->now_us && (slot < 0 || l->pulls == PULLS_MAX)) {
             core->counts.payloads_missed++;

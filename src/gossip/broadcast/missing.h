@@ -3,14 +3,19 @@
 /*
  * Broadcasts that were announced and have not arrived. After its timeout each is requested from the nearest neighbour
  * that announced it. After several attempts it is counted and left to repair.
+ *
+ * On overloaded hosts, announcements overtake the payloads that are queued in the tree. Pulling those doubles the load
+ * that caused the queue. So while payloads keep arriving late, the first pull waits for twice their lag.
  */
 #include "gossip/overlay/neighbours.h"
 
-#define MISSING_MAX 256
+#define MISSING_MAX     256
+#define MISSING_LAG_MAX (2 * KITH_SEC)
 
 struct missing_cast {
     struct cast_id id;
     uint32_t announced, asked; /* neighbours' slots */
+    kith_time since_us;        /* the first announcement */
     kith_time due_us;
     uint32_t pulls;
 };
@@ -19,13 +24,17 @@ struct missing {
     struct missing_cast items[MISSING_MAX];
     uint32_t count;
     kith_time due_us; /* the first is; KITH_NEVER: there is none */
+    kith_time lag_us, lag_until_us;
 };
 
 /* NULL: it is not missing. */
 struct missing_cast *missing_find(struct missing *m, const struct cast_id *id);
 /* A neighbour announced it. False: there is no room. */
-bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_time due_us);
+bool missing_add(struct missing *m, const struct cast_id *id, int slot, kith_time now_us,
+                 kith_time due_us);
 void missing_drop(struct missing *m, struct missing_cast *l);
+/* The tree delivered a broadcast so long after its announcement. */
+void missing_saw_lag(struct missing *m, kith_time lag_us, kith_time now_us);
 /* Asks for what is due, by a frame to each neighbour. */
 void missing_pull(struct missing *m, struct core *core, const struct neighbours *links,
                   struct turn *t);

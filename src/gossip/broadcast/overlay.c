@@ -254,6 +254,28 @@ static bool take_spread(struct overlay *o, struct turn *t, const struct incoming
     return known;
 }
 
+static void take_casts(struct overlay *o, struct turn *t, const struct incoming *in)
+{
+    struct envelope envelope = *in->envelope;
+    struct incoming one = *in;
+    struct arena mem = {0};
+    struct wire_error err;
+    struct casts casts;
+
+    if (casts_decode(&casts, in->payload, &mem, &err) != 0) {
+        refusal_log_refuse(&o->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+                           err.why);
+        casts.payloads_n = 0;
+    }
+    envelope.kind = WIRE_CAST;
+    one.envelope = &envelope;
+    for (uint32_t i = 0; i < casts.payloads_n; i++) {
+        one.payload = casts.payloads[i];
+        (void)take_spread(o, t, &one);
+    }
+    arena_deinit(&mem);
+}
+
 bool overlay_receive(struct overlay *o, struct turn *t, const struct incoming *in)
 {
     enum wire_kind kind = (enum wire_kind)in->envelope->kind;
@@ -265,7 +287,9 @@ bool overlay_receive(struct overlay *o, struct turn *t, const struct incoming *i
     }
     follow_others(o, t, kind);
     o->links.in_use = broadcast_tree_eager(&o->tree);
-    bool known = neighbours_receive(&o->links, t, in) ||
+    if (kind == WIRE_CASTS)
+        take_casts(o, t, in);
+    bool known = kind == WIRE_CASTS || neighbours_receive(&o->links, t, in) ||
                  broadcast_tree_receive(&o->tree, t, in, neighbours_slot(&o->links, &in->who.id)) ||
                  take_spread(o, t, in);
     look_at_round(o, t);

@@ -28,8 +28,12 @@ static void meet(struct view *v, unsigned member, bool left)
     uri_of(pub, member, 5485);
     const struct member_addr addrs[] = {{ADDR_ROLE_BULK, bytes_str(bulk)},
                                         {ADDR_ROLE_PUB, bytes_str(pub)}};
-    struct member_row m = {
-        .name = bytes_str("m"), .addrs = addrs, .addrs_n = 2, .boot = id, .left = left};
+    struct member_row m = {.name = bytes_str("m"),
+                           .addrs = addrs,
+                           .addrs_n = 2,
+                           .boot = id,
+                           .left = left,
+                           .feature = v->feature};
     member_row_encode(&value, &m);
     struct record r = {.namespace = bytes_str(STATE_NAMESPACE),
                        .table = TABLE_ID_MEMBER,

@@ -20,6 +20,7 @@ struct view {
     struct post post;
     struct turn turn;
     struct buf payload;
+    uint32_t feature; /* of the members that view_crowd() adds */
 };
 
 struct ulid view_id(unsigned member);

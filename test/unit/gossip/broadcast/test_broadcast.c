@@ -1,3 +1,4 @@
+#include "gossip/broadcast/cast_queue.h"
 #include "test.h"
 #include "view.h"
 
@@ -209,6 +210,120 @@ static void loops_replays_and_absurd_numbers_end_here(void **unused)
     view_deinit(&v);
 }
 
+#define NEWER 10
+
+/* With a second child, which reads `casts`. */
+static int with_a_newer_child(struct view *v)
+{
+    in_the_tree(v);
+    v->feature = FEATURE_CASTS;
+    view_crowd(v, NEWER);
+    int slot = view_link(v, NEWER, 20 * KITH_MS);
+    view_beacon(v, NEWER, 1, 1, 30000, FIVE);
+    view_forget(v);
+    return slot;
+}
+
+static void a_burst_is_forwarded_in_one_frame_without_delay(void **unused)
+{
+    (void)unused;
+    struct view v;
+    with_a_newer_child(&v);
+    for (uint64_t i = 1; i <= 10; i++)
+        assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
+    view_wait(&v, 0);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1); /* the first found this peer idle */
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1);
+    assert_int_equal(view_sent(&v, 7, WIRE_CAST), 10); /* an earlier release */
+    assert_int_equal(view_sent(&v, 7, WIRE_CASTS), 0);
+    view_wait(&v, KITH_SEC);
+    view_forget(&v);
+    assert_true(view_cast(&v, 6, 2, SEQ(1, 11), 3));
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1);
+    view_deinit(&v);
+}
+
+static void a_frame_has_a_bounded_number_and_size_of_broadcasts(void **unused)
+{
+    (void)unused;
+    static const uint8_t large[CAST_QUEUE_BYTES + 1];
+    struct bytes record = bytes_of(large, sizeof(large));
+    struct view v;
+    with_a_newer_child(&v);
+    for (uint64_t i = 1; i <= 1 + CASTS_PAYLOADS_MAX_ITEMS + 2; i++)
+        assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1);
+    view_forget(&v);
+    broadcast_say(v.spread, &v.turn, &record, 1);
+    assert_true(view_cast(&v, 6, 3, SEQ(1, 1), 3));
+    view_wait(&v, 0);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1); /* the two that were queued */
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 2);
+    view_deinit(&v);
+}
+
+static void what_waits_for_the_disk_is_not_queued(void **unused)
+{
+    (void)unused;
+    struct bytes record = bytes_str("mine");
+    struct view v;
+    with_a_newer_child(&v);
+    assert_true(view_cast(&v, 6, 2, SEQ(1, 1), 3));
+    assert_true(view_cast(&v, 6, 2, SEQ(1, 2), 3));
+    view_forget(&v);
+    effects_wait(&v.out, 7);
+    broadcast_say(v.spread, &v.turn, &record, 1);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1);
+    view_deinit(&v);
+}
+
+static void the_queue_of_a_lost_neighbour_is_dropped(void **unused)
+{
+    (void)unused;
+    struct view v;
+    int slot = with_a_newer_child(&v);
+    for (uint64_t i = 1; i <= 3; i++)
+        assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
+    view_unlink(&v, slot);
+    assert_int_equal(view_link(&v, 9, 20 * KITH_MS), slot);
+    view_wait(&v, 0);
+    assert_int_equal(view_sent(&v, 9, WIRE_CASTS), 0);
+    view_deinit(&v);
+}
+
+/* Every 20 ms a broadcast is announced, and the tree delivers each a second later. */
+static void what_the_tree_delivers_late_is_not_pulled(void **unused)
+{
+    (void)unused;
+    enum { LAG = 50, COUNT = 250 };
+    uint64_t pulled_at_first = 0;
+    struct view v;
+    in_the_tree(&v);
+    for (uint64_t i = 1; i <= COUNT + LAG; i++) {
+        if (i <= COUNT)
+            view_have(&v, 6, 2, SEQ(1, i));
+        if (i > LAG)
+            assert_true(view_cast(&v, 6, 2, SEQ(1, i - LAG), 3));
+        view_wait(&v, 20 * KITH_MS);
+        if (i == 2 * LAG) {
+            pulled_at_first = v.core.counts.grafts_sent;
+            view_forget(&v);
+        }
+    }
+    assert_true(pulled_at_first > 0);
+    assert_int_equal(v.core.counts.grafts_sent, pulled_at_first);
+    assert_in_range(view_sent(&v, 0, WIRE_HAVE), 1, 4 * KITH_SEC / BROADCAST_GATHER_BUSY + 1);
+
+    view_have(&v, 6, 3, SEQ(1, 1)); /* this one is lost */
+    view_wait(&v, 2 * KITH_SEC);
+    assert_int_equal(v.core.counts.grafts_sent, pulled_at_first + 1);
+    assert_true(view_cast(&v, 6, 3, SEQ(1, 1), 3));
+    view_have(&v, 6, 3, SEQ(1, 2)); /* the queue has drained, so the timeout is the usual one */
+    view_wait(&v, 260 * KITH_MS);
+    assert_int_equal(v.core.counts.grafts_sent, pulled_at_first + 2);
+    view_deinit(&v);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +338,11 @@ int main(void)
         cmocka_unit_test(what_is_old_cannot_be_pulled),
         cmocka_unit_test(gaps_are_pulled_and_numbers_start_anew_with_an_incarnation),
         cmocka_unit_test(loops_replays_and_absurd_numbers_end_here),
+        cmocka_unit_test(a_burst_is_forwarded_in_one_frame_without_delay),
+        cmocka_unit_test(a_frame_has_a_bounded_number_and_size_of_broadcasts),
+        cmocka_unit_test(what_waits_for_the_disk_is_not_queued),
+        cmocka_unit_test(the_queue_of_a_lost_neighbour_is_dropped),
+        cmocka_unit_test(what_the_tree_delivers_late_is_not_pulled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

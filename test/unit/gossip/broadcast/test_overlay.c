@@ -115,7 +115,8 @@ static void bad_rows_are_refused_counted_and_named_once(void **unused)
     published(c, 0, 2, WIRE_PROBE_ACK, bytes_str("\xc1"));
     published(c, 0, 2, WIRE_MISS, bytes_str("\xc1"));
     published(c, 0, 2, WIRE_NEWS, bytes_str("\xc1"));
-    assert_int_equal(node_count(c, 0, "refused_payload"), 5);
+    published(c, 0, 2, WIRE_CASTS, bytes_str("\xc1"));
+    assert_int_equal(node_count(c, 0, "refused_payload"), 6);
     assert_true(cluster_agrees(c, 0));
     buf_deinit(&payload);
     buf_deinit(&value);
@@ -246,6 +247,26 @@ static uint64_t copies(struct cluster *c)
     return cluster_count(c, "payloads_received") - cluster_count(c, "payloads_new");
 }
 
+/* The broadcasts of a burst share frames. Each still arrives by the tree, and needs neither a pull nor repair. */
+static void a_burst_of_all_hosts_reaches_all(void **unused)
+{
+    (void)unused;
+    enum { HOSTS = 20 };
+    struct cluster *c = cluster_new(HOSTS);
+    c->insecure = true;
+    c->delay_us = 5 * KITH_MS;
+    cluster_start_all(c);
+    assert_true(cluster_agrees(c, 10 * KITH_SEC));
+    cluster_run(c, 20 * KITH_SEC);
+    uint64_t new = cluster_count(c, "payloads_new"), pulled = cluster_count(c, "payloads_pulled");
+    for (size_t i = 0; i < HOSTS; i++)
+        node_write(c, i, (const char[]){(char)('a' + i), 0});
+    assert_true(cluster_same_tables(c, 100 * KITH_MS));
+    assert_true(cluster_count(c, "payloads_new") - new >= HOSTS *(HOSTS - 1));
+    assert_int_equal(cluster_count(c, "payloads_pulled"), pulled);
+    cluster_free(c);
+}
+
 /* Above the limit everybody has a few neighbours, and what one writes reaches all, once. */
 static void a_large_cluster_hears_through_neighbours(void **unused)
 {
@@ -325,6 +346,7 @@ int main(void)
         cmocka_unit_test(a_wrong_verdict_is_refuted),
         cmocka_unit_test(a_re_used_address_is_named),
         cmocka_unit_test(an_address_that_is_re_used_later_is_named_too),
+        cmocka_unit_test(a_burst_of_all_hosts_reaches_all),
         cmocka_unit_test(a_large_cluster_hears_through_neighbours),
         cmocka_unit_test(when_few_are_left_everybody_hears_everybody_again),
     };
