@@ -27,6 +27,7 @@ SKIPPED = 77  # exit status of a test program that could do nothing here
 SANITIZER = "quarantine_size_mb=1:thread_local_quarantine_size_kb=64"
 # A sanitized kith takes five times the CPU time to start. In the long tier, a poll that is repeated uses this program instead.
 POLLING_KITH = os.environ.get("KITH_POLLING")
+FIRST_NETWORK = os.readlink("/proc/thread-self/ns/net")
 
 _polling = threading.local()
 
@@ -69,8 +70,8 @@ def expect(what, found, wanted):
 
 
 def has_private_networks():
-    """Whether a kithd has set them up in this network namespace, with its routes and firewall rules."""
-    return any(name == "kith0" for _, name in socket.if_nameindex())
+    """Whether a kithd has set them up, with its routes and firewall rules, in the network that the test was started in."""
+    return os.readlink("/proc/thread-self/ns/net") == FIRST_NETWORK and any(name == "kith0" for _, name in socket.if_nameindex())
 
 
 class Peer:
