@@ -61,8 +61,7 @@ class LargeCluster(Cluster):
             peer.kill()
 
     def stop_hard(self) -> None:
-        for peer in self.peers:  # first, or they would replace the instances that are killed
-            peer.kill()
+        self.kill(self.peers, [peer.pid for peer in self.running()])  # first, or they would replace the instances
         self.kill([], self.processes(self.peers))
 
     def show_logs(self, lines: int = 3) -> None:

@@ -192,7 +192,8 @@ def many_containers(rows: Rows, options: argparse.Namespace) -> None:
             docker.run(docker.compose, "-f", project, "up", "-d", "--scale", f"web={count}", timeout_s=900)
             wait("the containers", lambda: len(docker.run("docker", "ps", "-q").split()) == count, 600, 0.1)
             took = time.monotonic() - begin
-            docker.run(docker.compose, "-f", project, "down", timeout_s=900)
+            # Not `down`: after so many containers, Docker 20.10 may refuse to remove the network.
+            docker.run(docker.compose, "-f", project, "rm", "--stop", "--force", timeout_s=900)
             return took
 
         on_kith(1)
