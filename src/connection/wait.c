@@ -188,7 +188,7 @@ void wait_name_instances(struct connection *conn, struct bytes host)
     }
 }
 
-/* The state of the batch, in conn->mem. NULL: it is unknown for now, or permanently if *ret_status is set. */
+/* The state of the batch, in conn->mem. NULL: ask again, or give up if *ret_status is set. */
 static const struct command_info *poll_batch(struct connection *conn, const struct ulid *id,
                                              int *ret_status)
 {

@@ -69,7 +69,7 @@ static json_t *headers_object(struct bytes lines)
             colon ? bytes_to_str(bytes_of(lines.data, (size_t)(colon - lines.data))) : NULL;
 
         if (name)
-            json_object_set_new(ret, name, object_text(nats_frame_header(lines, name)));
+            json_object_set_new(ret, name, view_json_text(nats_frame_header(lines, name)));
         mem_free(name);
         len += end != NULL;
         lines = bytes_of(lines.data + len, lines.len - len);
@@ -80,15 +80,15 @@ static json_t *headers_object(struct bytes lines)
 /* JSON has the payload as text, or else in base64, as `kith subscribe` has it. */
 static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tries)
 {
-    json_t *o = json_pack("{s:o, s:I, s:o}", "subject", object_text(m->subject), "seq",
-                          (json_int_t)m->seq, "at", object_text(m->time));
+    json_t *o = json_pack("{s:o, s:I, s:o}", "subject", view_json_text(m->subject), "seq",
+                          (json_int_t)m->seq, "at", view_json_text(m->time));
 
     if (tries)
         json_object_set_new(o, "tries", json_integer((json_int_t)tries));
     if (m->headers.len)
         json_object_set_new(o, "headers", headers_object(m->headers));
     if (wire_text_ok(m->payload))
-        json_object_set_new(o, "payload", object_text(m->payload));
+        json_object_set_new(o, "payload", view_json_text(m->payload));
     else
         json_object_set_new(o, "payload_base64", json_string(base64_text(&k->mem, m->payload)));
     view_json_write(&k->out, o, JSON_COMPACT);

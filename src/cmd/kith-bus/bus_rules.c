@@ -31,10 +31,10 @@ static json_t *target(const struct rule_text *t)
     struct buf words = {0};
 
     if (t->to.len || t->routes_n || t->call.len)
-        return object_text(t->to.len ? t->to : t->routes_n ? t->routes[0].name : t->call);
+        return view_json_text(t->to.len ? t->to : t->routes_n ? t->routes[0].name : t->call);
     for (uint32_t i = 0; i < t->words_n; i++)
         buf_printf(&words, "%s" BYTES_FMT, i ? " " : "kith ", BYTES_ARG(t->words[i]));
-    json_t *ret = object_text(buf_bytes(&words));
+    json_t *ret = view_json_text(buf_bytes(&words));
 
     buf_deinit(&words);
     return ret;
@@ -42,8 +42,8 @@ static json_t *target(const struct rule_text *t)
 
 static json_t *row(const struct rule_spec *spec, const char *change)
 {
-    return json_pack("{s:o, s:o, s:o, s:s*}", "rule", object_text(spec->name), "from",
-                     object_text(spec->from[0]), "to", target(&spec->text), "change", change);
+    return json_pack("{s:o, s:o, s:o, s:s*}", "rule", view_json_text(spec->name), "from",
+                     view_json_text(spec->from[0]), "to", target(&spec->text), "change", change);
 }
 
 static int put(const struct kith *k, struct bus_link *b, const struct rule_spec *spec,
@@ -234,7 +234,7 @@ int bus_cmd_rule_show(struct kith *k)
     if (status == KITH_DONE && object_wanted(k)) {
         json_t *o = describe(&b, &m, &mem);
 
-        json_object_set_new(o, "file", object_text(m.payload));
+        json_object_set_new(o, "file", view_json_text(m.payload));
         status = object_show_fields(k, o);
     } else if (status == KITH_DONE) {
         buf_append(&k->out, m.payload.data, m.payload.len);
@@ -327,12 +327,12 @@ static int print_result(void *arg, const struct rule_result *r)
 
     if (object_wanted(k)) {
         json_t *o =
-            json_pack("{s:s, s:o, s:o, s:b}", "rule", t->name, "to", object_text(r->subject),
-                      "payload", object_text(r->payload), "late", r->late);
+            json_pack("{s:s, s:o, s:o, s:b}", "rule", t->name, "to", view_json_text(r->subject),
+                      "payload", view_json_text(r->payload), "late", r->late);
         json_t *words = json_array();
 
         for (uint32_t i = 0; i < r->words_n; i++)
-            json_array_append_new(words, object_text(r->words[i]));
+            json_array_append_new(words, view_json_text(r->words[i]));
         if (r->words_n)
             json_object_set(o, "do", words);
         json_decref(words);

@@ -23,17 +23,6 @@ void object_show(struct kith *k, json_t *object)
     json_decref(object);
 }
 
-json_t *object_text(struct bytes text)
-{
-    struct arena mem = {0};
-    /* One byte that is no text becomes three. */
-    struct bytes good = wire_text_make(&mem, text, 3 * text.len);
-    json_t *value = good.len ? json_stringn((const char *)good.data, good.len) : json_string("");
-
-    arena_deinit(&mem);
-    return value;
-}
-
 /* ---- tables ---- */
 
 #define COLUMNS_MAX 12

@@ -14,9 +14,6 @@ bool object_wanted(const struct kith *k);
 /* Adds it to k->out and lets go of it. */
 void object_show(struct kith *k, json_t *object);
 
-/* A text of it: what is not UTF-8, such as a file's name, is made so. */
-json_t *object_text(struct bytes text);
-
 /* Print an array of objects as a table with these columns, which end with NULL, and one object as a list of its fields.
  * With -o json or yaml they print the value itself. Both take over the reference, and return an exit status. */
 int object_show_rows(struct kith *k, json_t *rows, const char *const *columns);

@@ -6,6 +6,7 @@
 #include "connection/operator_dir.h"
 #include "remote/ssh.h"
 #include "view/safe.h"
+#include "view/view_yaml.h"
 
 #include <string.h>
 
@@ -26,10 +27,10 @@ static json_t *describe(struct kith *k, const struct kith_context *c)
     json_t *hosts = json_array();
 
     for (uint32_t i = 0; i < c->hosts_n; i++)
-        json_array_append_new(hosts, object_text(bytes_str(c->hosts[i])));
+        json_array_append_new(hosts, view_json_text(bytes_str(c->hosts[i])));
     return json_pack("{s:s, s:b, s:o, s:o, s:b}", "name", c->name, "current",
                      strcmp(c->name, current(k)) == 0, "hosts", hosts, "directory",
-                     object_text(bytes_str(c->directory)), "cluster_keys",
+                     view_json_text(bytes_str(c->directory)), "cluster_keys",
                      operator_dir_has_cluster(&k->conn, c->directory));
 }
 

@@ -5,6 +5,7 @@
 #include "cmd/kith/terminal.h"
 #include "cmd/kith/verbs.h"
 #include "view/safe.h"
+#include "view/view_yaml.h"
 #include "wire/gen/key.h"
 
 #include <errno.h>
@@ -34,7 +35,7 @@ static json_t *describe(struct kith *k, const struct key_info *info)
     const uint8_t *data = info->value.len ? info->value.data : (const uint8_t *)"";
     const char *encoded = base64_text(&k->mem, info->value);
 
-    return json_pack("{s:o, s:o?, s:s}", "key", object_text(info->key), "value",
+    return json_pack("{s:o, s:o?, s:s}", "key", view_json_text(info->key), "value",
                      json_stringn((const char *)data, info->value.len), "value_base64", encoded);
 }
 

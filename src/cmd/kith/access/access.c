@@ -9,6 +9,7 @@
 #include "store/identity.h"
 #include "view/access_fields.h"
 #include "view/rfc3339.h"
+#include "view/view_yaml.h"
 
 #include <unistd.h>
 
@@ -98,7 +99,7 @@ static int show_created(struct kith *k, const struct token_row *token, struct bu
         json_t *o = columns_object(&access_token_columns, token);
 
         json_object_set_new(o, path ? "file" : "token",
-                            object_text(path ? bytes_str(path) : buf_bytes(text)));
+                            view_json_text(path ? bytes_str(path) : buf_bytes(text)));
         object_show(k, o);
     } else if (!path) {
         buf_printf(&k->out, "%s\n", buf_cstr(text));

@@ -4,6 +4,7 @@
 #include "cmd/kith/ask.h"
 #include "cmd/kith/object.h"
 #include "view/rfc3339.h"
+#include "view/view_yaml.h"
 #include "wire/text.h"
 
 #include <string.h>
@@ -139,7 +140,7 @@ static void show_token(struct kith *k, const struct token_request *r, const char
     json_t *o = json_pack("{s:s, s:b, s:s}", "kind", principal_kind_name(r->kind), "founder",
                           !key32_is_zero(&r->ring_secret), "expires", until);
 
-    json_object_set_new(o, path ? "file" : "token", object_text(path ? bytes_str(path) : file));
+    json_object_set_new(o, path ? "file" : "token", view_json_text(path ? bytes_str(path) : file));
     object_show(k, o);
 }
 

@@ -8,6 +8,7 @@
 #include "deploy/digests.h"
 #include "deploy/preview.h"
 #include "deploy/upload.h"
+#include "view/view_yaml.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -30,8 +31,8 @@ int kith_validate(struct kith *k)
         json_t *services = json_array();
 
         for (uint32_t i = 0; i < file.count; i++)
-            json_array_append_new(services, object_text(file.specs[i].name));
-        object_show(k, json_pack("{s:o, s:o}", "file", object_text(bytes_str(kith_word(k, 0))),
+            json_array_append_new(services, view_json_text(file.specs[i].name));
+        object_show(k, json_pack("{s:o, s:o}", "file", view_json_text(bytes_str(kith_word(k, 0))),
                                  "services", services));
         return kith_print(k);
     }

@@ -7,6 +7,7 @@
 #include "deploy/upload.h"
 #include "spec/service_write.h"
 #include "view/view.h"
+#include "view/view_yaml.h"
 
 #include <string.h>
 
@@ -55,9 +56,9 @@ int kith_diff(struct kith *k)
 
         if (object_wanted(k)) {
             json_array_append_new(list, json_pack("{s:o, s:s, s:o, s:o}", "service",
-                                                  object_text(name), "change", change, "is",
-                                                  object_text(bytes_str(buf_cstr(&is))), "becomes",
-                                                  object_text(buf_bytes(&becomes))));
+                                                  view_json_text(name), "change", change, "is",
+                                                  view_json_text(bytes_str(buf_cstr(&is))),
+                                                  "becomes", view_json_text(buf_bytes(&becomes))));
         } else {
             buf_printf(&k->out, BYTES_FMT ": %s\n", BYTES_ARG(name),
                        strcmp(change, "none") == 0 ? "nothing changes" : change);

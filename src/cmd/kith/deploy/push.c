@@ -3,6 +3,7 @@
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "deploy/pushing.h"
+#include "view/view_yaml.h"
 #include "wire/image_reference.h"
 
 static struct bytes text_flag(const struct kith *k, enum flag_id id)
@@ -36,8 +37,8 @@ static int untag(struct kith *k, struct arena *mem)
 static int show(struct kith *k, struct bytes reference, struct bytes digest, uint64_t sent_bytes)
 {
     if (object_wanted(k))
-        object_show(k, json_pack("{s:o, s:o, s:I}", "image", object_text(reference), "digest",
-                                 object_text(digest), "sent_bytes", (json_int_t)sent_bytes));
+        object_show(k, json_pack("{s:o, s:o, s:I}", "image", view_json_text(reference), "digest",
+                                 view_json_text(digest), "sent_bytes", (json_int_t)sent_bytes));
     else
         buf_printf(&k->out, BYTES_FMT "@" BYTES_FMT "\n", BYTES_ARG(reference), BYTES_ARG(digest));
     return kith_print(k);

@@ -6,6 +6,7 @@
 #include "pki/armor.h"
 #include "store/identity.h"
 #include "view/rfc3339.h"
+#include "view/view_yaml.h"
 #include "wire/gen/bridge.h"
 
 #define LABEL      "KITH BRIDGE"
@@ -65,7 +66,7 @@ static int print_token(struct kith *k, const struct bridge_invited *says, const 
     if (object_wanted(k))
         object_show(k, json_pack("{s:s, s:s, s:o}", "name", name, "expires", until.s,
                                  path ? "file" : "token",
-                                 object_text(path ? bytes_str(path) : buf_bytes(&text))));
+                                 view_json_text(path ? bytes_str(path) : buf_bytes(&text))));
     else if (!path)
         buf_append(&k->out, text.data, text.len);
     if (status == KITH_DONE)
