@@ -19,6 +19,7 @@ from bench_small_hosts import small_hosts
 from bench_stacks import many_containers
 from cluster import Cluster, Failed, Peer, wait
 from hosts import Namespaces, ip_batch
+from proxied import Host
 
 INSTANCES_PER_HOST = 10
 INSTANCES_PER_SERVICE = 10
@@ -29,11 +30,6 @@ SETTLE_S = 10  # after the start, so that joins do not count as work of a deploy
 POLL_S = 0.2
 TIMEOUT_S = 600
 DEATH = re.compile(r"Z \w+ +\S+ is dead$", re.M)
-
-
-class Host(Peer):
-    def command(self, *flags: str) -> list[str]:
-        return list(self.cluster.hosts.command(self.number, super().command(*flags)))
 
 
 class LargeCluster(Cluster):

@@ -6,11 +6,11 @@ import os
 import shutil
 from typing import Any, Iterator
 
+from addresses import CLONE_NEWNET
 from cluster import Cluster, Failed, Peer, Skipped
 from fetch import fetched
 from hosts import Namespaces
 
-CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 

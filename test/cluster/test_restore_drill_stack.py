@@ -22,7 +22,11 @@ def drill_instances(lab):
 def is_isolated(lab):
     """False if the scratch container was not running all the time: the drill stops the first one before it restores."""
     cluster, before = lab.cluster, drill_instances(lab)
-    if not before or cluster.get(cluster.host(cluster.peers[0]), before[0]["addr"], path="/ok") != "ok":
+
+    def serves():
+        return cluster.get(cluster.host(cluster.peers[0]), before[0]["addr"], path="/ok") == "ok"
+
+    if not before or not serves():
         return False
     [scratch], [original] = before, cluster.instances("shop-web")
     for source, target in ((scratch, original["addr"]), (original, scratch["addr"])):
@@ -31,7 +35,7 @@ def is_isolated(lab):
         except FileNotFoundError:
             return False
         assert answer != "ok", "%s reaches %s" % (source["service"], target)
-    return [i["pid"] for i in drill_instances(lab)] == [scratch["pid"]]
+    return serves() and [i["pid"] for i in drill_instances(lab)] == [scratch["pid"]]
 
 
 def a_backup_without_the_file_fails(lab):
