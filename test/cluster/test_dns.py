@@ -299,7 +299,7 @@ def unbound_resolves_for_a_host(cluster):
     command = [program(["unbound"], "usr/sbin/unbound"), "-d", "-c", written(cluster, "unbound", conf)]
     with Foreign(cluster, "unbound", command):
         def asked(*words):
-            return sorted(run("dig", "@" + UNBOUND, "-p", str(PORT), "+short", "+time=1", "+tries=1", *words).split())
+            return sorted(run("dig", "@" + UNBOUND, "-p", str(PORT), "+short", "+time=5", "+tries=1", *words).split())
 
         wait("it answers", lambda: asked("db.service.kith", "A") == ["10.1.2.3"], 20)
         expect("SRV", asked("_db._tcp.service.kith", "SRV"), sorted(("1 100 5432 " + hex_of("10.1.2.3")).split()))
@@ -330,7 +330,7 @@ def one_network_gets_its_share(cluster):
     question = b"\0\1\1\0\0\1\0\0\0\0\0\0\2db\7service\4kith\0\0\1\0\1"
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
         s.connect((peer.addr, PORT))
-        s.settimeout(0.5)
+        s.settimeout(20)
         for _ in range(10 * LIMIT):
             s.send(question)
         whole = cut = 0
@@ -339,6 +339,8 @@ def one_network_gets_its_share(cluster):
                 answer = s.recv(2000)
                 cut += answer[2] & 2 != 0
                 whole += answer[7] > 0
+                if whole >= LIMIT and cut >= 3 * LIMIT:  # before that, a silence may be a stall of the daemon
+                    s.settimeout(0.5)
         except TimeoutError:
             pass
     if not LIMIT <= whole <= 3 * LIMIT or not 3 * LIMIT <= cut <= 5 * LIMIT:

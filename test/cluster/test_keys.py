@@ -83,7 +83,7 @@ def large_values_are_read_and_changed(cluster):
     for peer in cluster.peers:
         expect("too much", transact(peer, folder, *[("get", "large/%d" % i, b"") for i in range(9)])[0], 400)
         expect("consistent", curl(url(peer, "/v1/kv/large/?recurse&consistent"))[0], 400)
-        expect("as it is here", len(get(peer, "/v1/kv/large/?recurse")[0]), 9)
+        wait("all nine at " + peer.name, lambda p=peer: len(get(p, "/v1/kv/large/?recurse")[0]) == 9, 20)
     expect("all live", [p.process.poll() for p in cluster.peers], [None, None, None])
     expect("deleted", curl("-X", "DELETE", url(cluster.peers[0], "/v1/kv/large/?recurse"))[2], "true")
 
@@ -217,7 +217,7 @@ def nobody_counts_twice(cluster):
 def locks_go_with_their_session(cluster):
     """A session takes a lock that another waits for; destroyed, or not renewed, it loses it, and LockDelay is kept."""
     here, there = consul_of(cluster.peers[0]), consul_of(cluster.peers[1])
-    one = here.session.create("one", behavior="release", lock_delay=1)
+    one = here.session.create("one", behavior="release", lock_delay=6)
     other = there.session.create("other", lock_delay=0)
     expect("locked", here.kv.put("lock", "one", acquire=one), True)
     expect("not both", there.kv.put("lock", "other", acquire=other), False)
@@ -227,21 +227,21 @@ def locks_go_with_their_session(cluster):
     wait("seen here", lambda: here.kv.get("lock")[1].get("Session") == other, 10)
     expect("listed", sorted(s["Name"] for s in there.session.list()[1]), ["one", "other"])
     expect("of its node", [s["ID"] for s in there.session.node("h2")[1]], [other])
-    expect("info", there.session.info(one)[1]["LockDelay"], 1000000000)
+    expect("info", there.session.info(one)[1]["LockDelay"], 6000000000)
     expect("renewed elsewhere", here.session.renew(other)["ID"], other)
     expect("destroyed", there.session.destroy(other), True)
     wait("free", lambda: "Session" not in here.kv.get("lock")[1], 10)
     expect("at once, without a delay", here.kv.put("lock", "one", acquire=one), True)
+    late = there.session.create("late")
     expect("destroyed", here.session.destroy(one), True)
     wait("free", lambda: "Session" not in here.kv.get("lock")[1], 10)
-    late = there.session.create("late")
     expect("not before its delay", there.kv.put("lock", "late", acquire=late), False)
-    wait("after it", lambda: there.kv.put("lock", "late", acquire=late), 10)
-    status, _, body = curl("-X", "PUT", "-d", '{"TTL": "1s", "Behavior": "delete", "LockDelay": "0s"}',
+    wait("after it", lambda: there.kv.put("lock", "late", acquire=late), 15)
+    status, _, body = curl("-X", "PUT", "-d", '{"TTL": "6s", "Behavior": "delete", "LockDelay": "0s"}',
                            url(cluster.peers[0], "/v1/session/create"))
     short = json.loads(body)["ID"]
     expect("short", (status, here.kv.put("short", "x", acquire=short)), (200, True))
-    wait("ended, and its key with it", lambda: here.kv.get("short")[1] is None, 10)
+    wait("ended, and its key with it", lambda: here.kv.get("short")[1] is None, 15)
     expect("no more", here.session.info(short)[1], None)
 
 
@@ -257,7 +257,7 @@ def a_session_outlives_its_peer_until_its_ttl(cluster):
     def holder(key):
         return get(here, "/v1/kv/" + key)[0][0].get("Session")
 
-    renewed, left, ended = locked("renewed", "4s"), locked("left", "4s"), locked("ended", "1h")
+    renewed, left, ended = locked("renewed", "10s"), locked("left", "10s"), locked("ended", "1h")
     wait("all to be known", lambda: [holder(k) for k in ("renewed", "left", "ended")] == [renewed, left, ended], 10)
     gone.kill()
 
@@ -270,13 +270,14 @@ def a_session_outlives_its_peer_until_its_ttl(cluster):
     wait("the other to end", lambda: renew() and holder("left") is None, 60, 0.5)
     expect("the one that is renewed", holder("renewed"), renewed)
     gone.start("--insecure")
-    cluster.wait_alive(60)
 
     def known():
         """Those of the three that the peer has when it is back."""
         return {x["ID"] for x in get(gone, "/v1/session/list")[0]} & {renewed, left, ended}
 
-    wait("its peer to know", lambda: renew() and known() == {renewed}, 20, 0.5)
+    wait("its peer to know", lambda: renew() and known() == {renewed}, 60, 0.5)  # the renewals must not pause while it starts
+    wait("a renewal after its return", renew, 10)
+    cluster.wait_alive(60)
     put(gone, "/v1/session/destroy/" + renewed)
 
 

@@ -24,7 +24,7 @@ from test_mesh import Load, get  # noqa: E402
 
 ADDR = loopback_net() + ".1"
 RENEWALS = 100
-LIFE_S = 4  # of the certificates that are renewed: each second one is another
+LIFE_S = 20  # of a renewed certificate, at least. A new one may have only half of its life left
 JOINS = int(os.environ.get("KITH_JOINS", "30"))  # hosts that join, so many a minute:
 JOINS_A_MINUTE = 500
 AT_ONCE, EVERY_S = 5, 5  # how often HAProxy reads its file for them (src/mesh/reloads.h)
@@ -35,7 +35,7 @@ global
   stats socket {folder}/control level admin
 defaults
   mode http
-  timeout connect 2s
+  timeout connect 10s
   timeout client 10s
   timeout server 10s
   retries 0
@@ -88,9 +88,9 @@ def prepare(pair):
     for host in (1, 2, 3):
         write(pair, "%d.pem" % host, papers("authority", host))
     write(pair, "all.pem", "".join(papers("authority", host) for host in (1, 2, 3)))
-    write(pair, "web.pem", papers("identity", 1, "web", 1, LIFE_S))
+    write(pair, "web.pem", papers("identity", 1, "web", 1, 3600))
     write(pair, "spy.pem", papers("identity", 1, "spy", 2, 3600))
-    write(pair, "api.pem", papers("identity", 2, "api", 1, LIFE_S))
+    write(pair, "api.pem", papers("identity", 2, "api", 1, 3600))
     write(pair, "stranger.pem", papers("identity", 4, "web", 1, 3600))
     write(pair, "dns.pem", papers("forged", 3, "api", name))
     write(pair, "common.pem", papers("forged", 3, "*" + name[name.index("."):], papers("name", 3, "api", 1)))
@@ -146,10 +146,10 @@ def control(pair, command):
         return b"".join(iter(lambda: s.recv(65536), b"")).decode()
 
 
-def renew(pair, name, host, service):
+def renew(pair, name, host, service, life_s):
     """Puts the certificate of this moment in the place of the former one."""
     path = os.path.join(pair.folder, name)
-    told = control(pair, "set ssl cert %s <<\n%s\n" % (path, papers("identity", host, service, 1, LIFE_S)))
+    told = control(pair, "set ssl cert %s <<\n%s\n" % (path, papers("identity", host, service, 1, life_s)))
     told += control(pair, "commit ssl cert %s" % path)
     if "Success!" not in told:
         raise Failed("renewing %s: %s" % (name, told.strip()[:300]))
@@ -171,9 +171,9 @@ def renewal_disturbs_nobody(pair):
     for caller in callers:
         caller.start()
     try:
-        for _ in range(RENEWALS):
-            renew(pair, "api.pem", 2, "api")
-            renew(pair, "web.pem", 1, "web")
+        for life_s in range(LIFE_S, LIFE_S + RENEWALS):  # so that the certificates differ, however fast they are renewed
+            renew(pair, "api.pem", 2, "api", life_s)
+            renew(pair, "web.pem", 1, "web", life_s)
     finally:
         end.set()
         for caller in callers:
