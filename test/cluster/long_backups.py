@@ -34,7 +34,7 @@ threading.Thread(target=serve, args=[socket.create_server((sys.argv[2], int(sys.
 mapped, written = (os.open(name, os.O_RDWR | os.O_CREAT, 0o644) for name in ("mapped", "acknowledged"))
 os.ftruncate(mapped, 12)
 memory = mmap.mmap(mapped, 12)
-for n in range(1, 10 ** 9):
+for n in range(int(os.pread(written, 12, 0) or 0) + 1, 10 ** 9):  # the count must rise across a restart, too
     memory[:] = b"%012d" % n
     os.pwrite(written, b"%012d" % n, 0)
     time.sleep(0.002)
@@ -87,7 +87,8 @@ def writes_through_mmap_are_captured(lab):
 
 def a_pause_is_bounded_and_fails_no_check(lab):
     """After `pause` the service goes on, and the backup fails. Its liveness check does not count meanwhile."""
-    lab.kith("apply", counter(lab, ", pause: 12s", "liveness: {http: /, port: http, every: 200ms, timeout: 3s, fail: 2}\n"), "--wait")
+    liveness = "liveness: {http: /, port: http, every: 200ms, timeout: 3s, fail: 2, start_period: 1m}\n"  # which its first success ends
+    lab.kith("apply", counter(lab, ", pause: 12s", liveness), "--wait")
     pid, last = lab.instance("counter")["pid"], lab.status("counter")["snapshot"]
     with slow_capture(lab):
         lab.refusal("raise backup.pause", "backups", "run", "counter")

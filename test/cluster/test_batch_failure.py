@@ -24,7 +24,9 @@ def a_missing_program_fails_at_once(cluster):
 
 def a_passed_deadline_has_its_reason(cluster):
     """A program that exits may do better at its next start, so the batch waits."""
-    said = failure_of(cluster, "commands: [{apply: {service: crash, run: {exec: [sh, -c, exit 3]}}, deadline: 6s}]")
+    # An instance has no reason while it is running, so it must not be restarted just before the deadline.
+    said = failure_of(cluster, "commands: [{apply: {service: crash, run: {exec: [sh, -c, exit 3]}, restart: {backoff: [1m]}}, "
+                               "deadline: 6s}]")
     expect(said, "by its deadline: crash: " in said, True)
 
 

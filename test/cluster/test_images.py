@@ -186,9 +186,10 @@ run:
     - sh
     - -c
     - |
-      cat /etc/hosts; id; pwd; echo $GREETING; echo $FROM; cat /var/lib/web/*
+      cat /etc/hosts; id; pwd; echo $GREETING; echo $FROM; found=$(cat /var/lib/web/*)
       echo again > /var/lib/web/second
       trap "echo told; exit 3" TERM
+      echo "$found"  # last, because the test restarts it when it sees this
       while :; do sleep 0.1; done
 user: web
 env: {GREETING: file}
@@ -285,9 +286,10 @@ def a_busy_registry(cluster):
     apply(cluster, ONE % ("patient", BUSY + "/web:1") + "count: 0\n")
     expect("refusals left after the lookup", server.refusals, 0)
     expect("pinned without its architecture", bool(cluster.peers[0].ask("rollout", "patient")["versions"][0]["digest"]), True)
-    server.refusals, server.status = 2, 429
+    server.refusals, server.status = 1000, 429  # the reason is shown only while the refusals last
     cluster.peers[0].kith("scale", "patient", "1")
     reason(cluster, "patient", "too many requests")
+    server.refusals = 1
     cluster.wait_healthy(60, services=["patient"])
     expect("refusals left", server.refusals, 0)
     server.shutdown()
