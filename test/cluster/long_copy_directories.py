@@ -156,7 +156,8 @@ def removing_keeps_and_purging_deletes(cluster):
     expect("lost", lost_by(box, again), 0)
     cluster.run("rm", "box", "--purge", "--wait")
     wait("the volume to be deleted", lambda: not cluster.volume("box/0"), 60)
-    expect("its files", [path for peer in cluster.peers for path in peer.in_pool("*/live-*/" + volume)], [])
+    # A host deletes what it has set aside only after the volume is gone.
+    wait("its files to be deleted", lambda: not any(peer.in_pool("*/live-*/" + volume) for peer in cluster.peers), 60)
     number = len(box.writers) + 1
     again()
     expect("the commits that it finds", box.await_writer(number).found, 0)

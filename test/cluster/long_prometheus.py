@@ -36,9 +36,14 @@ def alerts_about_services(cluster):
 def every_instance_is_scraped_once(cluster):
     """All hosts are up, promtool is clean, and no sample is refused."""
     prometheus = cluster.prometheus
-    wait("30 instances of web", lambda: prometheus.value('count(kith_instance_memory_bytes{service="web"})') == 30, 120, 0.5)
-    expect("hosts that are up", prometheus.value("sum(up)"), 3)
-    expect("their views of web", [r["value"][1] for r in prometheus.query('kith_service_instances_healthy{service="web"}')], ["30"] * 3)
+
+    def complete():
+        expect("instances of web", prometheus.value('count(kith_instance_memory_bytes{service="web"})'), 30)
+        expect("hosts that are up", prometheus.value("sum(up)"), 3)
+        expect("their views of web", [r["value"][1] for r in prometheus.query('kith_service_instances_healthy{service="web"}')], ["30"] * 3)
+        return True
+
+    wait("a scrape of each host with all of web", complete, 120, 0.5)
     for peer in cluster.peers:
         check_with_promtool(metrics_text(peer))
     with open(prometheus.log, encoding="utf-8") as log:
@@ -59,11 +64,16 @@ def the_dashboard_shows_the_services(cluster):
     """Prometheus evaluates every query, and the panels of services, instances and jobs have data."""
     with open(os.path.join(ROOT, "deploy/grafana/kith.json"), encoding="utf-8") as file:
         panels = json.load(file)["panels"]
-    results = {p["title"]: [r for t in p.get("targets", []) for r in cluster.prometheus.query(t["expr"].replace("$service", ".*"))]
-               for p in panels}
-    for title, service in [("Healthy instances", "web"), ("Missing instances", "checkout"), ("CPU by service", "web"),
-                           ("Memory by service", "web"), ("Restarts", "web"), ("Failed jobs", "report")]:
-        expect("%s shows %s" % (title, service), service in {r["metric"].get("service") for r in results[title]}, True)
+
+    def have_data():
+        results = {p["title"]: [r for t in p.get("targets", []) for r in cluster.prometheus.query(t["expr"].replace("$service", ".*"))]
+                   for p in panels}
+        for title, service in [("Healthy instances", "web"), ("Missing instances", "checkout"), ("CPU by service", "web"),
+                               ("Memory by service", "web"), ("Restarts", "web"), ("Failed jobs", "report")]:
+            expect("%s shows %s" % (title, service), service in {r["metric"].get("service") for r in results[title]}, True)
+        return True
+
+    wait("data in the panels", have_data, 30, 0.5)  # a scrape that times out hides the series of its host until the next one
 
 
 def the_alerts_clear(cluster):

@@ -146,7 +146,8 @@ def a_service_exports_itself(sides):
         file.write(FILE)
     here.kith("apply", path)
     wait("it is found", lambda: len(addresses(there, "idle@eu") or []) == 1, 20)
-    expect("its port", [e["port_name"] for e in text(there, "/api/v1/services/idle@eu/endpoints")], ["http"])
+    endpoints = wait("it is in the lookup file", lambda: text(there, "/api/v1/services/idle@eu/endpoints"), 20)
+    expect("its port", [e["port_name"] for e in endpoints], ["http"])
     expect("and shown", here.ask("bridge", "us")[0]["exports"], ["api", "idle"])
     for name, part in (("idle@us", "receives 1 of its endpoints"), ("secret@us", "it is not exported to us"),
                        ("nothing@us", "there is no service nothing")):
@@ -359,7 +360,7 @@ def it_ends_on_both_sides(sides):
     sides.eu.peers[1].kith("bridge", "rm", "us")
     wait("it has ended there", lambda: not sides.us.peers[0].ask("bridges"), 5)
     wait("nothing is found", lambda: addresses(sides.us.peers[1], "api@eu") is None, 5)
-    expect("datacenters", text(sides.us.peers[0], "/v1/catalog/datacenters"), ["us"])
+    wait("one datacenter", lambda: text(sides.us.peers[0], "/v1/catalog/datacenters") == ["us"], 5)
 
 
 def main():

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The output of instances on three hosts: its retention, `kith logs`, the HTTP API, and output that is hard to handle."""
+import contextlib
 import json
 import os
 import pathlib
@@ -37,7 +38,12 @@ def command(peer, *words):
 
 
 def stored_bytes(cluster, instance):
-    return sum(f.stat().st_size for kind in ("out", "ix") for f in pathlib.Path(cluster.folder).glob("h*/run/%s/%s-*" % (instance, kind)))
+    total = 0
+    for kind in ("out", "ix"):
+        for path in pathlib.Path(cluster.folder).glob("h*/run/%s/%s-*" % (instance, kind)):
+            with contextlib.suppress(FileNotFoundError):  # the retention has just removed it
+                total += path.stat().st_size
+    return total
 
 
 def gate(cluster, name):
@@ -205,6 +211,7 @@ def a_full_disk_stops_no_service():
             cluster.start().wait_alive(60)
             (full, awaits_full), (roomy, awaits_room) = gate(cluster, "full"), gate(cluster, "roomy")
             serve(cluster, "writer", "echo before; %s; seq -f %%099.0f 20000; %s; echo; echo after" % (awaits_full, awaits_room))
+            wait("the first line", lambda: texts(peer, "writer") == ["before"], 30)
             subprocess.run(["dd", "if=/dev/zero", "of=%s/filler" % disk, "bs=4k", "count=1000"], capture_output=True, check=False)
             full.touch()
             wait("the gap", lambda: sum(r.get("bytes", 0) for r in records(peer, "writer", "--all")) > 1990000, 30)
