@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Three ingress hosts and 20 names whose certificates last minutes, while the ordering host fails. Orders are counted at the CA."""
+import contextlib
 import os
 import signal
 import sys
@@ -146,7 +147,8 @@ def a_partition_and_an_haproxy_restart(lab):
     lab.hosts.nft("flush chain bridge bench forward\n")
     lab.wait_alive(90)
     for pid in lab.processes(alone, "haproxy"):
-        os.kill(pid, signal.SIGKILL)
+        with contextlib.suppress(ProcessLookupError):  # the master and its worker exit together
+            os.kill(pid, signal.SIGKILL)
     await_served(lab, lab.served, [alone])
     point(lab, lab.peers)
     expect("the orders", lab.ca.orders.count("partition.example"), 1)

@@ -85,7 +85,7 @@ def into_a_living_cluster():
         first.kith("rm", "removed")
         first.kith("scale", "kept", "2")
         apply(cluster, second, "new", 1)
-        wait("removed is gone", lambda: set(counts(third)) == {"kept", "new"}, 60)
+        wait("all three changes at another host", lambda: counts(third) == {"kept": 2, "new": 1}, 60)
         first.kill_host()
         forget_registry(first)
         first.start("--restore", backup)

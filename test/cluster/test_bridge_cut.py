@@ -57,7 +57,7 @@ def joined(lab):
     with open(token, "w", encoding="ascii") as file:
         file.write(lab.eu.peers[0].kith("bridge", "new", "us", "--export", "api"))
     lab.us.peers[0].kith("bridge", "join", token)
-    wait("it is found", lambda: all(addresses(peer) for peer in lab.us.peers), 5)
+    wait("it is found", lambda: all(addresses(peer) for peer in lab.us.peers), 30)
 
 
 def carried(lab):

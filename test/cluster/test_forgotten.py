@@ -47,6 +47,7 @@ def forgotten_and_back():
         first.start()
         second.start()
         wait("the third to be considered dead", lambda: state_of(first, "h3") == "dead", 60)
+        wait("the second to be back, for a majority", lambda: state_of(first, "h2") == "alive", 60)
         first.kith("forget", "h3")
         first.kith("rm", "common")
         wait("the service to go", lambda: "common" not in services(second), 30)

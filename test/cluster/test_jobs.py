@@ -72,6 +72,11 @@ def run(peer, *args):
     return done.returncode, done.stdout
 
 
+def wait_ended(peer, job, count):
+    """`kith run` returns when its own host knows of the exit, and another host learns of it later."""
+    wait("%d failed runs at %s" % (count, peer.name), lambda: sum(j.get("result") == "failed" for j in peer.ask("jobs", job)) >= count, 60)
+
+
 def somebody_asks_for_a_run():
     """`kith run` shows what a job prints, on whichever host, and ends as it does; `kith jobs` knows of it."""
     with Cluster(2) as cluster:
@@ -82,7 +87,9 @@ def somebody_asks_for_a_run():
         with open(path, "w") as f:
             f.write(ASKED)
         expect("a file that is run", run(peer, path), (5, "begins\nends\n"))
+        wait_ended(cluster.peers[1], "ask", 1)
         expect("its job that is run at once", run(cluster.peers[1], "ask"), (5, "begins\nends\n"))
+        wait_ended(peer, "ask", 2)
         known = peer.ask("jobs", "ask")
         expect("its runs", [(j["result"], j["exit_status"], j["when"]) for j in known], [("failed", 5, "manual")] * 2)
         expect("all jobs", [j["service"] for j in peer.ask("jobs")], ["ask"])

@@ -48,6 +48,14 @@ class Lab(Cluster):
                     return next(p for p in self.peers if p.name == i["node_name"]), i
         return None
 
+    def wait_agreed(self):
+        """A host that has returned lists its former instance as running for a moment, and so may the others."""
+        def agreed():
+            pids = [[i["pid"] for i in p.ask("instances", "one") if i["state"] == "running"] for p in self.peers]
+            return len(pids[0]) == 1 and pids == [pids[0]] * HOSTS
+
+        wait("all hosts to list the same single instance", agreed, 60)
+
     def fences(self):
         with open(self.lives, encoding="utf-8") as file:
             return [int(line) for line in file]
@@ -97,6 +105,7 @@ def freeze(lab):
     peer.signal(signal.SIGCONT)
     lab.wait_alive(60)
     lab.wait_healthy(60)
+    lab.wait_agreed()
     expect("hosts that run it", lab.where("one", others)[0] is peer, False)
     lab.expect_one_at_a_time()
 
@@ -117,6 +126,7 @@ def cut(lab):
         lab.hosts.join()
     lab.wait_alive(60)
     lab.wait_healthy(60)
+    lab.wait_agreed()
     expect("the process of the owner", lab.where("own")[1]["pid"], own["pid"])
     lab.expect_one_at_a_time()
 

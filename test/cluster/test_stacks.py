@@ -103,7 +103,7 @@ secrets: {word: {environment: PASSWORD}}
     expect("after a rollback", p.inside("db/1", "echo $PASSWORD"), "first-s3cret")
     expect("a one-off container", p.kith("run", "db", "--", "sh", "-c", "echo $PASSWORD").strip(), "first-s3cret")
     p.kith("run", "db", "--", "sh", "-c", "exit 3", status=3)
-    expect("services after it", list(p.states()), ["db"])
+    wait("the one-off containers to go", lambda: list(p.states()) == ["db"], 60)
     p.kith("down")
     expect("stacks", cluster.peers[0].ask("stacks"), [])
 
