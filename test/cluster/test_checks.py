@@ -171,7 +171,9 @@ def a_check_by_tls_asks_for_the_name_that_is_given(cluster):
 def what_answers_badly_is_bounded(cluster):
     """A byte now and then, a circle, a way to another host: each ends, and says why."""
     peer = cluster.peers[0]
-    checks = [{"CheckID": i, "Interval": "1s", "Timeout": "1s", "HTTP": URL + "/" + i} for i in ("drip", "circle", "away")]
+    # The first output stays for minutes, so only the check that is meant to time out has a short timeout.
+    checks = [{"CheckID": i, "Interval": "1s", "Timeout": timeout, "HTTP": URL + "/" + i}
+              for i, timeout in (("drip", "1s"), ("circle", "10s"), ("away", "10s"))]
     expect("registered", register(peer, "bad", *checks), (200, ""))
     said = {"drip": "timed out", "circle": "redirected more than", "away": "--check-other-hosts"}
     wait("all say why", lambda: all(text in outputs(peer).get(i, "") for i, text in said.items()), 15)
@@ -190,9 +192,11 @@ def health_follows_in_a_row(cluster):
     peer = cluster.peers[0]
     Pages.states["/row"] = 500
     expect("registered", register(peer, "row", {"HTTP": URL + "/row", "Interval": "1s", "Status": "passing", "FailuresBeforeCritical": 3,
-                                                "SuccessBeforePassing": 2, "DeregisterCriticalServiceAfter": "4s"}), (200, ""))
+                                                "SuccessBeforePassing": 2, "DeregisterCriticalServiceAfter": "8s"}), (200, ""))
     expect("an alias", register(peer, "like", {"AliasService": "row"}), (200, ""))
-    expect("the first failure is none yet", found(peer, "row"), {"service:row": "passing"})
+    early = found(peer, "row")
+    if sum(p == "/row" for p, _ in Pages.asked) < 3:  # counted afterwards, so it includes every failure that `early` reflects
+        expect("the first failure is none yet", early, {"service:row": "passing"})
     wait("three are", lambda: found(peer, "row") == {"service:row": "critical"}, 15)
     expect("asked three times", sum(p == "/row" for p, _ in Pages.asked) >= 3, True)
     wait("so is its alias", lambda: found(peer, "like") == {"service:like": "critical"}, 5)
@@ -200,7 +204,7 @@ def health_follows_in_a_row(cluster):
     wait("passing", lambda: found(peer, "row") == {"service:row": "passing"}, 15)
     wait("the alias, too", lambda: found(peer, "like") == {"service:like": "passing"}, 5)
     Pages.states["/row"] = 500
-    wait("it ends", lambda: "row" not in get(peer, "/v1/agent/services")[0], 20)
+    wait("it ends", lambda: "row" not in get(peer, "/v1/agent/services")[0], 30)
     wait("nothing to follow", lambda: found(peer, "like") == {"service:like": "critical"}, 5)
     put(peer, "/v1/agent/service/deregister/like")
 

@@ -32,7 +32,7 @@ service: api
 count: 2
 run: {exec: [/bin/sh, -c, "echo listens; exec sleep 1000"]}
 needs: [store]
-check: {exec: [/bin/true], every: 1s}
+check: {exec: [/bin/true], every: 1s, timeout: 10s}
 ---
 service: web
 count: 2

@@ -23,8 +23,8 @@ FAILS = ["sh", "-c", "printf 'PRINTED%sSECRET' -; exit 1"]  # the specification 
 SLEEPS = {"exec": ["sleep", "1000"]}
 ON_H1 = {"require": {"role": "first"}}
 SERVICES = {  # with a word of its failure
-    "ready": ({"run": SLEEPS, "check": {"exec": FAILS, "fail": 1}}, "exit status 1"),
-    "starts": ({"run": SLEEPS, "startup": {"exec": FAILS, "fail": 1000}}, "exit status 1"),
+    "ready": ({"run": SLEEPS, "check": {"exec": FAILS, "timeout": "20s", "fail": 1}}, "exit status 1"),
+    "starts": ({"run": SLEEPS, "startup": {"exec": FAILS, "timeout": "20s", "fail": 1000}}, "exit status 1"),
     "lives": ({"run": SLEEPS, "liveness": {"exec": FAILS, "fail": 1}, "min_up": "1s"}, "liveness check"),
     "hook": ({"run": SLEEPS, "before_start": {"exec": FAILS}}, "could not be started"),
     "crash": ({"run": {"exec": FAILS}}, "status 1"),

@@ -233,7 +233,7 @@ def payloads(heard):
 def people_use_a_queue(cluster):
     """From the shell: what nobody acknowledges is a dead letter, and comes back."""
     kith = cluster.peers[0].kith
-    kith("queue", "new", "mail", "--deadline", "500ms", "--tries", "1", "--limit", "2")
+    kith("queue", "new", "mail", "--deadline", "4s", "--tries", "1", "--limit", "2")  # `receive --ack` has to meet the deadline too
     for text in ("first", "second"):
         kith("send", "mail", text, timeout=60)
     expect("they wait for a worker", cluster.peers[0].ask("queue", "mail")["dead"], 0)

@@ -191,9 +191,9 @@ def keys_that_do_not_fit():
         rude.close()
 
         token = os.path.join(folder, "token")
-        cluster.kith("token", "new", "--kind", "operator", "--expires", "1s", "--out", token)
-        cluster.kith("key", "new", token, "--dir", late)
-        expires = time.monotonic() + 1.5  # of the token's own clock: nobody tells when it is over
+        cluster.kith("token", "new", "--kind", "operator", "--expires", "5s", "--out", token)
+        expires = time.monotonic() + 5.5  # of the token's own clock: nobody tells when it is over
+        cluster.kith("key", "new", token, "--dir", late)  # it refuses an expired token
         wait("the token to be over", lambda: time.monotonic() > expires, 10)
         found = expect(probe(cluster, addr, "--dir", late), addr, "not-admitted", reached=True, handshake=True)
         if "over" not in found["why"] and "expired" not in found["why"]:

@@ -43,9 +43,9 @@ def the_data_of_a_job_move(cluster):
     kith("undrain", second.name)
 
 
-def start_on_the_first_host(cluster, name, argv):
+def start_on_the_first_host(cluster, name, argv, min_up="500ms"):
     cluster.peers[0].kith("drain", "h2")
-    cluster.apply("service: %s\ndata: state\nmin_up: 500ms\nrun: {exec: %s}\n" % (name, argv), "--wait")
+    cluster.apply("service: %s\ndata: state\nmin_up: %s\nrun: {exec: %s}\n" % (name, min_up, argv), "--wait")
     cluster.peers[0].kith("undrain", "h2")
     return cluster.peers[0].ask("instances", name)[0]["pid"]
 
@@ -61,7 +61,8 @@ def nothing_stops_for_a_host_without_the_program(cluster):
 
 def a_service_that_exits_on_the_new_host_returns(cluster):
     """It runs on the first host again, with what it wrote on the second."""
-    start_on_the_first_host(cluster, "picky", '[sh, -c, "echo start >> ${data}/starts; exec %s/sleep 1000"]' % cluster.only_first)
+    # A start that takes longer than min_up to fail counts as a success, and then the service stays on the second host.
+    start_on_the_first_host(cluster, "picky", '[sh, -c, "echo start >> ${data}/starts; exec %s/sleep 1000"]' % cluster.only_first, "5s")
     cluster.peers[0].kith("move", "picky", "h2")
     path = os.path.join(cluster.peers[0].data, "data/picky/0/starts")
     wait("its return", lambda: os.path.exists(path) and os.path.getsize(path) >= 5 * len("start\n")
