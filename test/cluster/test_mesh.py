@@ -72,7 +72,7 @@ service: web
 count: 3
 run: {exec: [/usr/bin/python3, %(web)s, "${addr}", "${port.http}", "${instance}", %(folder)s]}
 ports: {http: auto}
-check: {http: /health, every: 200ms, timeout: 2s, fail: 1}
+check: {http: /health, every: 200ms, timeout: 10s, fail: 1}
 restart: {backoff: [100ms]}
 mesh: http
 ---
@@ -149,9 +149,9 @@ class Lab(Cluster):
         return found
 
 
-def get(at, method="GET", headers=None, body=None):
+def get(at, method="GET", headers=None, body=None, seconds=10):
     """Status and words of the answer, on a connection of its own."""
-    connection = http.client.HTTPConnection(*at, timeout=10)
+    connection = http.client.HTTPConnection(*at, timeout=seconds)
     try:
         connection.request(method, "/", body, headers or {})
         answer = connection.getresponse()
@@ -315,9 +315,10 @@ def quiet_connections_last(lab):
 def echoes(lab):
     """Where, once it does."""
     at = answers(lab, "echo")
-    with socket.create_connection(at, 5) as one:
+    with contextlib.suppress(ConnectionError), socket.create_connection(at, 5) as one:  # without an endpoint, HAProxy may reset it
         one.sendall(b"x")
         return at if one.recv(1) == b"x" else None
+    return None
 
 
 def one_ends_under_load(lab):
@@ -406,9 +407,9 @@ def new_services_and_programs(lab):
     with Load(at) as load:
         lab.apply(web(lab, "late", ""))
         wait("it answers", lambda: get(answers(lab, "late"))[0] == 200, 30)
+        workers = set(lab.haproxies()[1:])
         lab.install()
-        worker = lab.haproxies()[1]
-        wait("another worker", lambda: worker not in lab.haproxies() and len(lab.haproxies()) == 2, 40)
+        wait("another worker", lambda: len(now := lab.haproxies()) == 2 and workers.isdisjoint(now), 40)
         who(at)
     load.expect_no_error()
     expect("the master", lab.haproxies()[0], before[0])
@@ -448,7 +449,8 @@ def kept_connections_find_who_came_later(lab):
 
 def the_first_call_waits(lab):
     """A service without an instance starts when it is called, and the calls are answered by it; one that does not start says so"""
-    lab.apply(web(lab, "idle", "scale: {min: 0, max: 1, by: requests}")
+    # Without a check, calls are released when the process starts, and HAProxy's retries last only 2 s.
+    lab.apply(web(lab, "idle", "check: {tcp: a, every: 200ms, timeout: 10s}\nscale: {min: 0, max: 1, by: requests}")
               + "---\nservice: never\nrun: {exec: [/bin/sleep, '1000']}\ncheck: {exec: [/bin/false]}\nports: {a: auto}\nmesh: http\n"
               "scale: {min: 0, max: 1, by: requests}\n")
     at, never = (wait("it has an address", functools.partial(answers, lab, name), 30) for name in ("idle", "never"))
@@ -456,7 +458,7 @@ def the_first_call_waits(lab):
     lab.peers[0].kith("scale", "idle", "0")
     wait("nothing runs", lambda: not lab.peers[0].ask("instances", "idle"), 30)
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        found = list(pool.map(lambda method: get(at, method)[0], ("GET", "POST", "GET", "POST")))
+        found = list(pool.map(lambda method: get(at, method, seconds=40)[0], ("GET", "POST", "GET", "POST")))
     expect("calls while it starts", found, [200] * 4)
 
 

@@ -32,7 +32,7 @@ SICK = """
 service: well
 count: 2
 run: {exec: [/bin/sleep, "1000"]}
-check: {exec: [/bin/sh, -c, "sleep 0.3; test ! -e %s"], every: 10m, timeout: 20s, fail: 1, pass: 1}
+check: {exec: [/bin/sh, -c, "sleep 0.3; test ! -e %s || sleep 5; test ! -e %s"], every: 10m, timeout: 20s, fail: 1, pass: 1}
 ---
 service: plain
 run: {exec: [/bin/sleep, "1000"]}
@@ -99,11 +99,12 @@ def killed_daemon_adopts():
         applied(cluster)
         peer = cluster.peers[0]
         before = {i["id"]: i["pid"] for i in peer.ask("instances")}
+        ended = instances(peer, "front")[0]["pid"]
         peer.kill()
-        ended = instances_pid(before)
         os.kill(ended, signal.SIGTERM)
         peer.start()
         cluster.wait_alive(60)
+        wait("the exit to be noticed", lambda: ended not in [i["pid"] for i in instances(peer, "front")], 60)
         cluster.wait_healthy(60)
         after = {i["id"]: i["pid"] for i in peer.ask("instances")}
         same = [i for i in before if after.get(i) == before[i]]
@@ -113,10 +114,6 @@ def killed_daemon_adopts():
         why = peer.kith("why", what) + peer.kith("events")
         if "15" not in why and "TERM" not in why:
             raise Failed("nobody knows how it ended: " + why)
-
-
-def instances_pid(table):
-    return sorted(table.values())[-1]
 
 
 def stopped_in_order():
@@ -148,8 +145,8 @@ def changes():
         wait("one front", lambda: len(instances(peer, "front")) == 1, 60)
         old = instances(peer, "front")[0]["pid"]
         peer.kith("restart", "front")
-        wait("another process", lambda: [i for i in instances(peer, "front") if i["pid"] != old], 60)
-        endpoint = peer.ask("endpoints", "front")[0]
+        new = wait("another process", lambda: [i for i in instances(peer, "front") if i["pid"] != old], 60)[0]
+        endpoint = wait("its endpoint", lambda: [e for e in peer.ask("endpoints", "front") if e["instance"] == new["id"]], 60)[0]
         with urllib.request.urlopen("http://%s:%d/" % (endpoint["addr"], endpoint["port"]), timeout=5) as answer:
             if answer.status != 200:
                 raise Failed("front answers %d" % answer.status)
@@ -182,8 +179,8 @@ def checked_at_once():
     with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
-        sick = os.path.join(cluster.folder, "sick")
-        applied(cluster, SICK % sick, ("well", "plain"))
+        slow, sick = os.path.join(cluster.folder, "slow"), os.path.join(cluster.folder, "sick")
+        applied(cluster, SICK % (slow, sick), ("well", "plain"))
         here, there = cluster.peers
         both = healthy(here, "well")
         expect("hosts", len({i["node"] for i in here.ask("instances", "well")}), 2)
@@ -204,8 +201,10 @@ def checked_at_once():
                 expect("passes", [r["ok"] for r in peer.ask("check", one)], [True])
             for p in cluster.peers:
                 wait("%s knows" % p.name, lambda: healthy(p, "well") == both, 20)
+        open(slow, "w").close()  # the first client's check must last until the other three have started
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             answers = list(pool.map(lambda _: here.ask("check", both[0])[0], range(4)))
+        os.unlink(slow)
         expect("shared", sorted(a["shared"] for a in answers), [False, True, True, True])
         refused(here, "plain has no check", "plain")
         refused(there, "plain has no check", "plain")
