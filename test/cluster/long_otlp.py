@@ -23,13 +23,13 @@ def write(cluster, name, text):
 
 
 def export(peer):
-    """A host's own state is always current."""
+    """A host's own state is always current. It is empty until the host has the settings."""
     return next((e for e in peer.ask("telemetry")["exports"] if e["host"] == peer.name), {})
 
 
 def await_state(cluster, state, error=""):
     for peer in cluster.running():
-        wait("%s is %s: %s" % (peer.name, state, error), lambda: (e := export(peer))["state"] == state and error in e["error"], 60)
+        wait("%s is %s: %s" % (peer.name, state, error), lambda: (e := export(peer)).get("state") == state and error in e["error"], 60)
 
 
 def points_since(receiver, since, name=""):

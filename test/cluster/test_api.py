@@ -254,6 +254,10 @@ def reads_are_what_kith_prints(cluster):
     peer = cluster.peers[1]
     first = peer.ask("instances")[0]
     command = peer.ask("commands")[0]["id"]
+
+    def listed():
+        return next(i for i in peer.ask("instances") if i["id"] == first["id"])
+
     for path, verb in (("/info", ["info"]), ("/instances", ["instances"]), ("/instances?service=web&all", ["instances", "web", "--all"]),
                        ("/instances/" + first["id"], None), ("/graph", ["graph"]), ("/graph/versions", ["graph", "versions"]),
                        ("/graph/diff?from=0", ["graph", "diff", "0"]), ("/impact/web", ["impact", "web"]), ("/health?of=web", ["health", "web"]),
@@ -261,7 +265,7 @@ def reads_are_what_kith_prints(cluster):
                        ("/why/" + first["id"], ["why", first["id"]]), ("/conflicts", ["conflicts"]),
                        ("/why-not/web/h1", ["why-not", "web", "h1"]), ("/what-if", ["exposure"]),
                        ("/what-if?lose=h1&lose=h2", ["what-if", "--lose", "h1", "h2"])):
-        same(path, lambda p=path: still(get(peer, p)), lambda v=verb: still(peer.ask(*v) if v else first))
+        same(path, lambda p=path: still(get(peer, p)), lambda v=verb: still(peer.ask(*v) if v else listed()))
     status, _, answer = call(peer, "POST", "/what-if", "service: more\nrun: {exec: [/bin/true]}\n")
     expect("what if a file was applied", (status, any("more/0" in line for line in answer["lines"])), (200, True))
     expect("what if a wrong one was", call(peer, "POST", "/what-if", "service: 3\n")[0], 400)
@@ -282,7 +286,8 @@ def reads_are_what_kith_prints(cluster):
         raise Failed("the counters are others")
     events = [e["what"] for e in get(peer, "/events")]
     expect("the first events", [e["what"] for e in get(peer, "/events?limit=3")], events[:3])  # pages begin there
-    expect("the newest events", [e["what"] for e in peer.ask("events", "--limit", "3")], events[-3:])
+    same("the newest events", lambda: [e["what"] for e in peer.ask("events", "--limit", "3")],
+         lambda: [e["what"] for e in get(peer, "/events")][-3:])
 
 
 def the_mesh_is_told(cluster):
@@ -339,14 +344,12 @@ def changes_are_those_of_kith(cluster):
     wait("1 instance", lambda: web()["healthy"] == 1 and web()["running"] == 1, 30)
     expect("removed", call(peer, "DELETE", "/services/db")[0], 202)
     wait("gone", lambda: "db" not in by_name(peer.ask("services")), 30)
-    kinds = [c["kind"] for c in get(cluster.peers[0], "/commands")]
     expect("nothing to go back to", call(peer, "POST", "/services/web/rollback")[0], 409)
     expect("as a file", call(peer, "GET", "/services/web/file")[2], peer.kith("service", "web", "--file"))
     found = call(peer, "GET", "/services/web/rollout")[2]
     expect("one version, which runs", [v["runs"] for v in found["versions"]], [True])
     for kind in ("scale", "stop", "start", "restart", "rm"):
-        if kind not in kinds:
-            raise Failed("no command %s in %s" % (kind, kinds))
+        wait("the command %s on another host" % kind, lambda k=kind: k in [c["kind"] for c in get(cluster.peers[0], "/commands")], 30)
     expect("undo of nothing", call(peer, "POST", "/conflicts/0123456789abcdef/undo")[0], 404)
 
 
@@ -398,6 +401,7 @@ def lists_are_filtered_and_paged(cluster):
     expect("by tag", [s["name"] for s in get(peer, "/services?label=v1")], ["web"])
     expect("in a zone", [m["name"] for m in get(peer, "/members?zone=eu")], ["h1"])
     here = [m["id"] for m in get(peer, "/members") if m["name"] == "h1"]
+    wait("3 endpoints", lambda: len(get(peer, "/services/web/endpoints?passing")) == 3, 30)
     expect("endpoints in a zone", {e["node"] for e in get(peer, "/services/web/endpoints?zone=eu")}, set(here))
     seen, cursor = [], ""
     while True:
@@ -409,8 +413,7 @@ def lists_are_filtered_and_paged(cluster):
         expect("its size", len(part), 2)
         cursor = "&cursor=" + headers["X-Kith-Cursor"]
     expect("all pages", seen, sorted(i["id"] for i in get(peer, "/instances?all")))
-    newest = get(peer, "/commands?limit=2")
-    expect("the newest", newest, get(peer, "/commands")[:2])
+    same("the newest", lambda: get(peer, "/commands?limit=2"), lambda: get(peer, "/commands")[:2])
 
 
 def settled(peer, path):
@@ -577,9 +580,9 @@ def what_goes_on_is_waited_for(cluster):
         later = waiting.result(40)
     if not later or later[0]["position"] <= last:
         raise Failed("events after %d: %s" % (last, later))
-    cluster.wait_healthy(60, services=["web"])
-    one = peer.ask("instances", "web")[0]["id"]
-    log = wait("it says something", lambda: get(peer, "/instances/%s/logs" % one), 10)
+    wait("the end of the restart", lambda: peer.ask("rollout", "web")["settled"], 60)  # the old process is healthy too
+    one = get(peer, "/instances?service=web&state=running")[0]["id"]
+    log = wait("it says something", lambda: (found := get(peer, "/instances/%s/logs" % one))["text"] and found, 10)
     expect("no more of it", get(peer, "/instances/%s/logs?wait=300ms&offset=%d" % (one, log["next"]))["text"], "")
 
 
@@ -629,6 +632,7 @@ def alerts_are_listed_and_silenced(cluster):
     expect("as kith shows it", [a for a in there.ask("alerts") if a["rule"] == "up"], found)
     expect("looked after", call(there, "POST", "/alerts/%s/ack" % found[0]["id"])[0], 200)
     expect("nothing to look after", call(there, "POST", "/alerts/x/ack")[0], 404)
+    wait("the alert on the other host", lambda: [a for a in get(here, "/alerts?all") if a["rule"] == "up"], 30)
     expect("silent", call(here, "POST", "/silences", {"what": "up", "for": "5m"})[0], 200)
     (silence,) = get(here, "/silences")
     expect("its state", [a["state"] for a in get(here, "/alerts?all") if a["rule"] == "up"], ["silenced"])

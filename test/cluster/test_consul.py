@@ -305,7 +305,7 @@ def what_is_in_maintenance_is_not_found(cluster):
     expect("still not found", statuses(there, "m")["m-1"], "critical")
     expect("host", here.agent.maintenance("true", "power"), True)
     wait("none is found", lambda: statuses(there, "m") == {"m-1": "critical", "m-2": "critical"}, 10)
-    expect("kith sees it too", cluster.peers[2].kith("-o", "json", "endpoints", "m").strip(), "[]")
+    wait("kith sees it too", lambda: cluster.peers[2].kith("-o", "json", "endpoints", "m").strip() == "[]", 10)
     peer = cluster.peers[0]
     peer.signal(15)
     peer.wait_end(20)
@@ -424,6 +424,7 @@ def a_prepared_query_finds_at_every_peer(cluster):
             "DNS": {"TTL": "10s"}}
     made = json.loads(curl("-X", "POST", "-d", json.dumps(body), url(cluster.peers[0], "/v1/query"))[2])["ID"]
     wait("known there", lambda: [q["ID"] for q in there.query.list()] == [made], 10)
+    wait("its services, too", lambda: (len(statuses(there, "shop")), len(statuses(there, "spare"))) == (4, 1), 10)
     expect("by its name", found_by(there, "sale"), ("shop", ["shop-1", "shop-2", "shop-3"], 0))
     expect("by its ID", found_by(there, made)[1], ["shop-1", "shop-2", "shop-3"])
     wait("by DNS", lambda: asked_of(peer, "sale.query.kith") == ["192.0.2.1", "192.0.2.2", "192.0.2.3"], 10)
@@ -460,6 +461,7 @@ def a_template_answers_for_many_names(cluster):
         made.append(json.loads(curl("-X", "POST", "-d", json.dumps(body), url(cluster.peers[0], "/v1/query"))[2])["ID"])
     there = consul_of(peer)
     wait("all there", lambda: len(there.query.list()) == 3, 10)
+    wait("their services, too", lambda: (len(statuses(there, "geo")), len(statuses(there, "db"))) == (2, 1), 10)
     expect("its parts", found_by(there, "geo-geo-eu"), ("geo", ["geoeu"], 0))
     expect("explained", there.query.explain("geo-geo-us")["Query"]["Service"]["Tags"], ["us"])
     expect("any other", found_by(there, "db"), ("db", ["db"], 0))

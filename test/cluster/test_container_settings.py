@@ -88,7 +88,7 @@ def slot_volumes_begin_with_the_image(cluster):
     expect("copied", inside("stat -c %u /data; cat /data/first; ls /srv; echo changed > /data/first").split(), ["1000", "image"])
     before = instance(cluster, "slot")["pid"]
     cluster.peers[0].kith("restart", "slot")
-    wait("the restart", lambda: instance(cluster, "slot")["state"] == "running" and instance(cluster, "slot")["pid"] != before, 60)
+    wait("the restart", lambda: (i := instance(cluster, "slot"))["state"] == "running" and i["pid"] != before, 60)
     expect("kept", inside("cat /data/first"), "changed")
 
 

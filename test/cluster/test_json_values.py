@@ -78,6 +78,7 @@ def through_flags(cluster):
     for flag, value in ("limit", "1798271590.081953"), ("table", '{"numbers": [%s]}' % NUMBERS):
         peer.kith("flag", "set", flag, value)
         expect(flag, exact(wait(flag, lambda flag=flag: peer.kith("-o", "json", "flag", "get", flag), 20))["value"], exact(value))
+        wait(flag + " in the lookup file", lambda flag=flag: "value" in evaluate(flag, VALUE), 20)
         expect(flag + " by OFREP", evaluate(flag, VALUE).get("value"), exact(value))
     shown = peer.kith("flag", "ls") + peer.kith("flag", "show", "limit")
     expect(shown, " 1798271590.081953" in shown and shown.isascii(), True)

@@ -30,8 +30,8 @@ class Web(http.server.BaseHTTPRequestHandler):
 http.server.ThreadingHTTPServer((sys.argv[1], int(sys.argv[2])), Web).serve_forever()
 """
 
-# Has a port until its input ends.
-TAKER = "import socket, sys; s = socket.create_server((sys.argv[1], int(sys.argv[2]))); sys.stdin.read()"
+# Prints a line when it has the port, and keeps it until its input ends.
+TAKER = "import socket, sys; s = socket.create_server((sys.argv[1], int(sys.argv[2]))); print(flush=True); sys.stdin.read()"
 
 SERVICES = """
 service: web
@@ -123,8 +123,10 @@ def certificates(peer):
 def a_port_of_somebody_else(lab):
     """Where another program has the port by which others come in, they are told so and come without encryption."""
     last = lab.peers[-1]
-    taker = subprocess.Popen(lab.hosts.command(last.number, [sys.executable, "-c", TAKER, last.addr, str(TLS_PORT)]), stdin=subprocess.PIPE)
+    taker = subprocess.Popen(lab.hosts.command(last.number, [sys.executable, "-c", TAKER, last.addr, str(TLS_PORT)]), stdin=subprocess.PIPE,
+                             stdout=subprocess.PIPE)
     try:
+        expect("the other program has the port", taker.stdout.readline(), b"\n")
         lab.peers[0].kith("apply", lab.write("services.yaml", SERVICES % {"web": lab.write("web.py", WEB)}))
         lab.wait_healthy(60)
         wait("it is named", lambda: "another program uses port %d" % TLS_PORT in last.kith("why", "web"), 20)
@@ -210,8 +212,9 @@ def only_some_may_call(lab):
     front, back = lab.peers[:2]
     front.kith("apply", lab.write("access.yaml", ACCESS % {"web": os.path.join(lab.folder, "web.py")}))
     lab.wait_healthy(60)
-    shop, spy = (wait("its address", lambda a=a: address_of(front, a), 20) for a in (b"100000", b"100001"))
-    wait("who may gets an answer", lambda: status(lab, front, shop) == "200", 30)
+    spy = wait("its address", lambda: address_of(front, b"100001"), 20)
+    # The change restarts the caller with another address, and then closes the former one.
+    wait("who may gets an answer", lambda: (shop := address_of(front, b"100000")) and status(lab, front, shop) == "200", 30)
     wait("who may not is refused", lambda: status(lab, front, spy) == "403", 30)  # when all who may have their own address
     expect("by the address that all know", status(lab, front, "http://%s/" % lab.at(front, "api")), "403")
     # The first host says itself that nobody it knows calls: the second one does not take that.
@@ -219,10 +222,15 @@ def only_some_may_call(lab):
     front_id, node = ([m["id"] for m in front.ask("members") if m["name"] == p.name][0] for p in (front, back))
     name = "%s.api.%s.mesh.kith" % (instance.lower(), node.lower())
     pem = os.path.join(front.data, "mesh", "host.pem")
-    for caller, wanted in (("shop", True), ("spy", False), ("SPY", False), ("_", False)):
-        said = lab.run(front, "openssl", "s_client", "-connect", "%s:%d" % (back.addr, TLS_PORT), "-servername", "%s.%s" % (caller, name),
-                       "-cert", pem, "-key", pem, "-quiet", "-ign_eof", text="GET / HTTP/1.0\r\n\r\n")
-        expect("as %s" % caller, "200 OK" in said, wanted)
+
+    def follows_the_list():
+        for caller, wanted in (("shop", True), ("spy", False), ("SPY", False), ("_", False)):
+            said = lab.run(front, "openssl", "s_client", "-connect", "%s:%d" % (back.addr, TLS_PORT), "-servername",
+                           "%s.%s" % (caller, name), "-cert", pem, "-key", pem, "-quiet", "-ign_eof", text="GET / HTTP/1.0\r\n\r\n")
+            expect("as %s" % caller, "200 OK" in said, wanted)
+        return True
+
+    wait("the second host to reload its HAProxy too", follows_the_list, 30)
     wait("a word of it", lambda: "(node %s) is refused: spy may not call api" % front_id.lower() in log(back), 20)
 
 

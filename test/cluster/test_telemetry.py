@@ -79,8 +79,9 @@ def nothing_configured_costs_nothing():
         receiver.settimeout(60)
         with receiver.accept()[0] as connection:
             expect("exporters", wait("a thread", lambda: exporters(peer), 30), ["otlp_metrics"])
-            peer.kith("telemetry", "off")
             connection.settimeout(60)
+            connection.recv(1, socket.MSG_PEEK)  # otherwise the export could be cancelled before it has sent anything
+            peer.kith("telemetry", "off")
             request = b"".join(iter(lambda: connection.recv(65536), b""))
         expect("the request before the connection was closed", request.split(b"\r\n")[0], b"POST /v1/metrics HTTP/1.1")
 
