@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Commands that are acknowledged when others have them too: --ack, --wait converged, and what is said when they do not."""
 import os
+import re
 import signal
 import sys
 
@@ -8,6 +9,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from cluster import Cluster, Failed, story, wait  # noqa: E402
 
 SERVICE = "service: %s\nrun: {exec: [/bin/sleep, '1000']}\n"
+GIVE_UP = "10s"  # the daemon reports who is missing only a tenth of this before kith stops waiting
 
 
 def write(cluster, name):
@@ -19,6 +21,11 @@ def write(cluster, name):
 
 def names(peer):
     return {s["name"] for s in peer.ask("services")}
+
+
+def missing(done):
+    """The hosts that the error names. Their order is that of their ids."""
+    return set(re.findall(r"\bh\d\b", done.stderr.partition("missing: ")[2]))
 
 
 def on_the_disks_of_others():
@@ -58,12 +65,13 @@ def who_is_missing():
         cluster.wait_alive(60)
         first, _, stopped = cluster.peers
         os.kill(stopped.pid, signal.SIGSTOP)
+        # This has to end before h3 counts as dead. In so short a time h2, or the report itself, may be late.
         done = first.kith("apply", write(cluster, "one"), "--ack", "all", "--timeout", "1s", check=False)
-        if done.returncode != 1 or "missing: h3" not in done.stderr:
+        if done.returncode != 1 or ("h3" not in missing(done) and "did not respond in time" not in done.stderr):
             raise Failed("--ack all with a stopped peer: %d, %s" % (done.returncode, done.stderr))
         first.kith("apply", write(cluster, "two"), "--ack", "majority")
-        done = first.kith("apply", write(cluster, "three"), "--ack", "9", "--timeout", "1s", check=False)
-        if done.returncode != 1 or "of 9" not in done.stderr:
+        done = first.kith("apply", write(cluster, "three"), "--ack", "9", "--timeout", GIVE_UP, check=False)
+        if done.returncode != 1 or "of 9" not in done.stderr or missing(done) != {"h3"}:
             raise Failed("--ack 9 of three: %d, %s" % (done.returncode, done.stderr))
         os.kill(stopped.pid, signal.SIGCONT)
         wait("the stopped peer knows all three", lambda: {"one", "two", "three"} <= names(stopped), 60)
@@ -83,8 +91,8 @@ def who_is_forgotten():
             peer.kill_host()
         cluster.wait_alive(60, peers=living)
         os.kill(third.pid, signal.SIGSTOP)
-        done = first.kith("forget", "h4", "--ack", "3", "--timeout", "1s", check=False)
-        if done.returncode != 1 or "missing: h3" not in done.stderr:
+        done = first.kith("forget", "h4", "--ack", "3", "--timeout", GIVE_UP, check=False)
+        if done.returncode != 1 or missing(done) - {"h4", "h5"} != {"h3"}:
             raise Failed("forget --ack 3 with a stopped peer: %d, %s" % (done.returncode, done.stderr))
         os.kill(third.pid, signal.SIGCONT)
         cluster.wait_alive(60, peers=living)

@@ -195,9 +195,11 @@ def a_dead_cluster_does_not_answer(lab):
     lab.hosts.silence(1)
     try:
         time.sleep(GONE_S)  # that is what is promised
-        began = time.monotonic()
-        expect("an answer", curl(lab, lab.web)[0], 503)
-        if time.monotonic() - began > 1:
+        # By curl's own clock, which leaves out the start of the processes.
+        words = ["curl", "-s", "-m", "5", "-o", "/dev/null", "-w", "%{http_code} %{time_total}", "http://%s/" % lab.web]
+        status, seconds = subprocess.run(lab.hosts.command(4, words), capture_output=True, text=True, check=False).stdout.split()
+        expect("an answer", int(status), 503)
+        if float(seconds) > 1:
             raise Failed("it is still waited for")
     finally:
         lab.hosts.heal(1)

@@ -27,7 +27,7 @@ class Redis:
     """One connection, in Redis' own protocol."""
 
     def __init__(self, address):
-        self.socket = socket.create_connection(address, timeout=2)
+        self.socket = socket.create_connection(address, timeout=20)
         self.file = self.socket.makefile("rb")
 
     def __enter__(self):

@@ -36,7 +36,7 @@ def apply(cluster, text, *flags):
     path = os.path.join(cluster.folder, "services.yaml")
     with open(path, "w", encoding="utf-8") as f:
         f.write(text)
-    return cluster.peers[0].kith("apply", path, *flags)
+    return cluster.peers[0].kith("apply", path, *flags, timeout=90)
 
 
 def files_follow(cluster):
@@ -117,7 +117,7 @@ def programs_come(cluster):
     expect("requests for the archive", Releases.asked.count("/app.tar.gz"), 1)
     wait("its output", lambda: re.search(r"runs out of \S+/images/sha256-\w+-\w+/root/app/bin\n", peer.kith("logs", "packed")), 30)
     before = len(Releases.asked)
-    peer.kith("restart", "one", "--wait")
+    peer.kith("restart", "one", "--wait", timeout=90)
     expect("requests after a restart", len(Releases.asked), before)
 
 

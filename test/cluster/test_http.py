@@ -141,11 +141,12 @@ def python_registers_and_every_peer_finds_it(cluster):
 def a_ttl_that_passes_makes_it_critical_and_then_gone(cluster):
     """Not renewed it is critical, and deregistered after the time that was asked for."""
     peer, there = cluster.peers[0], consul_of(cluster.peers[1])
-    body = {"Name": "job", "Port": 1, "Check": {"TTL": "1s", "Status": "passing", "DeregisterCriticalServiceAfter": "2s"}}
+    # Each state has to last until the other host has shown it, also after a slow write to disk.
+    body = {"Name": "job", "Port": 1, "Check": {"TTL": "5s", "Status": "passing", "DeregisterCriticalServiceAfter": "5s"}}
     expect("registered", curl("-X", "PUT", "-d", json.dumps(body), url(peer, "/v1/agent/service/register"))[0], 200)
     wait("passing", lambda: passing(there, "job") == ["job"], 10)
-    wait("critical", lambda: [n["Checks"][1]["Output"] for n in there.health.service("job")[1]] == ["TTL expired"], 10)
-    wait("gone", lambda: there.health.service("job")[1] == [], 10)
+    wait("critical", lambda: [n["Checks"][1]["Output"] for n in there.health.service("job")[1]] == ["TTL expired"], 14)
+    wait("gone", lambda: there.health.service("job")[1] == [], 13)
 
 
 class Wait(threading.Thread):

@@ -83,6 +83,7 @@ class Page:
         printed, _ = self.shell.run(self.real(line).replace("curl", "follow", 1))
         if "event: whole\n" not in printed:
             raise Failed("%s: %s" % (line, printed))
+        return True
 
     def ask(self, line):
         """Reads are asked again until there is something: what a line before has begun takes its time."""
@@ -115,7 +116,7 @@ class Page:
             self.requests += 1
             return
         if re.match(r"curl -N ", line):
-            self.follow(line)
+            wait(line, lambda: self.follow(line), 30)  # curl listens for only 2 s
             self.requests += 1
             return
         printed = wait(line, lambda: self.ask(line), 30)[0]

@@ -9,6 +9,7 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, expect, story, wait  # noqa: E402
+from web import get, url  # noqa: E402
 
 SERVICE = """
 service: web
@@ -23,9 +24,11 @@ restart: {backoff: [200ms], max: 0}
 """
 CHECK = "check: {http: /, every: 200ms, timeout: 2s}"
 SERVES = "exec /usr/bin/python3 -m http.server --bind $A $P"
+ENDPOINTS = "/api/v1/services/web/endpoints?passing"
 
 
-def apply(cluster, count, program, version, check, *more, rollback="4s"):
+def apply(cluster, count, program, version, check, *more):
+    rollback = "4s" if version == "bad" else "100s"  # Python may take longer than 4 s to start
     path = os.path.join(cluster.folder, "web.yaml")
     with open(path, "w") as f:
         f.write(SERVICE % (count, program, version, rollback, check))
@@ -71,7 +74,7 @@ def bad_versions():
 
 def calls_until(stop, peer, seen):
     """Looks the service up and calls it, again and again."""
-    look = "http://%s:5486/api/v1/services/web/endpoints?passing" % peer.addr
+    look = url(peer, ENDPOINTS)
     while not stop.is_set():
         try:
             with urllib.request.urlopen(look, timeout=20) as answer:
@@ -83,6 +86,14 @@ def calls_until(stop, peer, seen):
         time.sleep(0.01)
 
 
+def start_client(stop, peer, seen):
+    """`--wait` may return before the first endpoint is in the lookup file."""
+    wait("the first endpoint", lambda: get(peer, ENDPOINTS)[0], 30)
+    client = threading.Thread(target=calls_until, args=(stop, peer, seen))
+    client.start()
+    return client
+
+
 def the_only_one():
     """Who looks up and calls a service of one instance sees no error while versions change, a bad one among them."""
     with Cluster(2, secure=False) as cluster:
@@ -90,8 +101,7 @@ def the_only_one():
         cluster.wait_alive(60)
         peer, stop, seen = cluster.peers[0], threading.Event(), []
         expect("first", apply(cluster, 1, SERVES, "one", CHECK, "--wait", "--timeout", "120s").returncode, 0)
-        client = threading.Thread(target=calls_until, args=(stop, peer, seen))
-        client.start()
+        client = start_client(stop, peer, seen)
         try:
             expect("second", apply(cluster, 1, SERVES, "two", CHECK, "--wait", "--timeout", "120s").returncode, 0)
             expect("bad", apply(cluster, 1, "exec sleep 1000", "bad", CHECK, "--wait", "--timeout", "120s").returncode, 1)
@@ -110,10 +120,9 @@ def slow_to_listen():
         cluster.wait_alive(60)
         peer, stop, seen = cluster.peers[0], threading.Event(), []
         expect("first", apply(cluster, 1, SERVES, "one", CHECK, "--wait", "--timeout", "120s").returncode, 0)
-        client = threading.Thread(target=calls_until, args=(stop, peer, seen))
-        client.start()
+        client = start_client(stop, peer, seen)
         try:
-            expect("slow", apply(cluster, 1, "sleep 3; " + SERVES, "two", "", "--wait", "--timeout", "120s", rollback="100s").returncode, 0)
+            expect("slow", apply(cluster, 1, "sleep 3; " + SERVES, "two", "", "--wait", "--timeout", "120s").returncode, 0)
             expect("never listens", apply(cluster, 1, "exec sleep 1000", "bad", "", "--wait", "--timeout", "120s").returncode, 1)
         finally:
             stop.set()

@@ -92,7 +92,8 @@ def errors_have_codes(cluster):
     """The host's own, and those of the command line."""
     expect("the codes", [code(cluster, *words, given=b"cuont: 1") for words in (["service", "show", "none"], ["scale"], ["apply", "-"])],
            ["not_found", "usage", "invalid_file"])
-    expect("a wait that is too short", code(cluster, "apply", "-", "--wait", "--timeout", "1s", given=BROKEN.encode()), "wait_timeout")
+    # The timeout also bounds the request itself, which waits for the disk.
+    expect("a wait that is too short", code(cluster, "apply", "-", "--wait", "--timeout", "5s", given=BROKEN.encode()), "wait_timeout")
     kith(cluster, "rm", "broken", "--wait")
     good = SERVICES.partition("---")[0].replace("web", "updated")
     expect("applied", kith(cluster, "apply", "-", "--wait", given=good.encode()).returncode, 0)
