@@ -95,8 +95,12 @@ def lines_carry_their_origin(cluster):
 
 def odd_output_stays_text(cluster):
     """Escapes, binary output, a forged header and a long line, by OTLP and by each transport of syslog."""
+    def acknowledged():
+        return sum(e["sent"] for e in exports(cluster, "otlp_logs"))
+
     for transport in ("udp", "unix", "tcp"):
         ship(cluster, "--syslog", getattr(cluster.rsyslog, transport))
+        before = acknowledged()
         serve_odd(cluster, transport)
 
         def texts(service=transport):
@@ -104,6 +108,8 @@ def odd_output_stays_text(cluster):
             return "failure" in found and "".join(found).count("€") == 30000 and [t for t in found if t[0] != "€" and t != "failure"]
 
         expect("by " + transport, wait("all of it by " + transport, texts, 30), [r"\x1b[2Jcleared", r"nul\x00 invalid\xff", FORGED])
+        # The next change of the settings would cancel a request that is under way, and its records would arrive twice.
+        wait("all six records by OTLP", lambda before=before: acknowledged() >= before + 6, 30)
     expect("forged entries", in_syslog(cluster, "app"), [])
     records = [r for r in in_otlp(cluster, "udp") if r["body"] != "failure"]
     expect("by OTLP", [r["body"] for r in records[:3]], ["\x1b[2Jcleared", "nul\ufffd invalid\ufffd", FORGED])
@@ -112,13 +118,13 @@ def odd_output_stays_text(cluster):
 
 
 def check_sequence(what, lines, printed, failures):
-    """Lines are (number, time). Each comes after its predecessor; repetitions are from just before a failure."""
+    """Lines are (number, time), and failures (begin, end). A line follows its predecessor, or is from just before a failure."""
     highest = 0
     for number, at in lines:
         if number > highest + 1:
             raise Failed("%s: line %d follows %d" % (what, number, highest))
-        if number <= highest and not any(-REPEATED_S < at - failure < 1 for failure in failures):
-            raise Failed("%s: line %d is repeated, %s s from the failures" % (what, number, [round(at - f, 1) for f in failures]))
+        if number <= highest and not any(begin - REPEATED_S < at < end + 1 for begin, end in failures):
+            raise Failed("%s: line %d is repeated, %s s from the failures" % (what, number, [round(at - f, 1) for f, _ in failures]))
         highest = max(highest, number)
     expect(what, highest, printed)
     print("%s: %d lines, %d repeated" % (what, printed, len(lines) - printed))
@@ -129,21 +135,23 @@ def nothing_is_lost_in_an_outage(cluster):
     stop = pathlib.Path(cluster.folder, "stop")
     serve(cluster, "counter", "n=0; until test -e %s; do seq $((n + 1)) $((n += 10)); sleep 0.1; done; echo end" % stop, count=3)
     wait("the first lines", lambda: len(in_syslog(cluster, "counter")) > 2000, 60)
-    failures = [time.time()]
+    began = time.time()
     cluster.rsyslog.stop()
     cluster.otlp.stop()
+    failures = [(began, time.time())]
     await_failure(cluster, "syslog", "Connection refused")
     await_failure(cluster, "otlp_logs", "")
     cluster.peers[0].kill()
     time.sleep(5)
     cluster.peers[0].start()
-    time.sleep(max(0, failures[0] + OUTAGE_S - time.time()))
+    time.sleep(max(0, began + OUTAGE_S - time.time()))
     cluster.rsyslog.start()
     cluster.otlp.start()
     wait("both to work", lambda: all(e["state"] == "ok" for sink in ("syslog", "otlp_logs") for e in exports(cluster, sink)), 60)
     time.sleep(REPEATED_S)
-    failures.append(time.time())
+    began = time.time()
     cluster.peers[1].kill()
+    failures.append((began, time.time()))
     cluster.peers[1].start()
     cluster.wait_alive(60)
     stop.touch()
