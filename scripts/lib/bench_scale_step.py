@@ -60,7 +60,8 @@ def ingress_host() -> Iterator[Peer]:
 def response(peer: Peer, service: str, path: str) -> Iterator[http.client.HTTPResponse]:
     with contextlib.closing(http.client.HTTPConnection(peer.addr, PORT, timeout=60)) as connection:
         connection.request("GET", path, headers={"Host": service + ".example"})
-        yield connection.getresponse()
+        with connection.getresponse() as got:  # it owns the socket of a stream, which closes with the last reference to it
+            yield got
 
 
 def answers(peer: Peer, service: str, path: str) -> bool:

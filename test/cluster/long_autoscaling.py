@@ -42,11 +42,12 @@ def a_step_does_not_overshoot(peer):
 
 
 def open_streams_are_load(peer):
-    """Responses that have begun and do not end count as load."""
+    """Responses that have begun and do not end count as load, also when a reload has left them to a previous worker."""
     deploy(peer, "stream", 2)
-    with contextlib.ExitStack() as streams:
-        for _ in range(3):
-            expect("a stream", streams.enter_context(response(peer, "stream", "/stream")).readline(), b"data: tick\n")
+    with contextlib.ExitStack() as stack:
+        streams = [stack.enter_context(response(peer, "stream", "/stream")) for _ in range(3)]
+        expect("the streams", [stream.readline() for stream in streams], [b"data: tick\n"] * 3)
+        deploy(peer, "reload", 1)
         wait("a second instance", lambda: count(peer, "stream") == 2, 90, poll_s=1)
 
 

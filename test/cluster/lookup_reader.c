@@ -73,9 +73,10 @@ static bool is_known(const struct shared *s, const struct kith_endpoint *e)
     return false;
 }
 
-static void sample(struct thread *t, long long at_us, long long age_us)
+/* If the thread was preempted since `at_us`, the time of the lookup is not known. */
+static void sample(long long at_us, long long age_us)
 {
-    if (t->samples_age && samples_n < SAMPLES_MAX &&
+    if (now_us() - at_us < SAMPLE_US && samples_n < SAMPLES_MAX &&
         (samples_n == 0 || at_us - samples[samples_n - 1].at_us >= SAMPLE_US)) {
         samples[samples_n].at_us = at_us;
         samples[samples_n++].age_us = age_us;
@@ -94,10 +95,13 @@ static void *read_on(void *arg)
     struct kith_endpoint e[ENDPOINTS_MAX];
 
     while (!__atomic_load_n(&t->shared->end, __ATOMIC_RELAXED)) {
+        long long began_us = t->samples_age ? now_us() : 0;
         int64_t age_us = 0;
         int n = kith_lookup(t->shared->kith, t->shared->service, NULL, e, ENDPOINTS_MAX, &age_us);
         bool good = n > 0 && n <= ENDPOINTS_MAX, known = good;
 
+        if (t->samples_age)
+            sample(began_us, age_us);
         for (int i = 0; known && i < n; i++)
             known = is_known(t->shared, &e[i]);
         if (++t->looked % NAP_AFTER == 0)
@@ -105,7 +109,6 @@ static void *read_on(void *arg)
         t->failed += !good;
         t->strange += good && !known;
         t->fewer += good && n < t->shared->first_n;
-        sample(t, now_us(), age_us);
     }
     return NULL;
 }

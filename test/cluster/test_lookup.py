@@ -15,7 +15,7 @@ from cluster import POLL_S, Cluster, Failed, Skipped, story, wait  # noqa: E402
 
 SECONDS = float(os.environ.get("KITH_SECONDS", "8"))  # scripts/soak: a minute
 AGE_RIGHT_S = 1.0
-EDGE_S = 0.1      # how late this test may be to see a new file, or a reader to write down the time
+EDGE_S = 0.1      # a reader takes some milliseconds to switch to a new file
 NEW_FILE_S = 30
 NOBODY = "65534"
 SEED = 7
@@ -150,42 +150,48 @@ def check_ages(samples, spans, beats):
     for at_us, age_us in samples:
         at, age = at_us / 1e6, age_us / 1e6
         worst = max(worst, beats.error(at, age))
-        for killed, shown in spans:
-            if killed < at < shown - EDGE_S and age < at - killed - EDGE_S:
+        for killed, outdated in spans:
+            if killed < at < outdated - EDGE_S and age < at - killed - EDGE_S:
                 raise Failed("%.3f s after the daemon's death an age is %.3f s" % (at - killed, age))
     if worst > AGE_RIGHT_S:
         raise Failed("an age is wrong by %.3f s" % worst)
     return worst
 
 
-def new_file(cluster, former, seconds):
-    """When another file than the former had the name; None: not within so long."""
-    try:
-        return wait("a new lookup file", lambda: file_of(cluster) != former and time.monotonic(), seconds)
-    except Failed:
-        return None
+def watch_file(cluster, former, since, seconds):
+    """Waits for another file than `former`, which had the name at `since`. Returns the last time at which that one certainly
+    had it, and whether it was replaced."""
+    end = time.monotonic() + seconds
+    while True:
+        now = time.monotonic()
+        if file_of(cluster) != former:
+            return since, True
+        if now > end:
+            return now, False
+        since = now
+        time.sleep(POLL_S)
 
 
 def kill_once(cluster, dice):
-    """Kills the daemon, and starts it until there is a new file, at times killing it before; yields the spans: (killed, a
-    new file was there), by monotonic time."""
+    """Kills the daemon, and starts it until there is a new file, at times killing it before. Yields the spans of monotonic
+    time in which the file was certainly that of a dead daemon."""
     peer = cluster.peers[0]
-    killed, former = time.monotonic(), file_of(cluster)
     peer.kill()
+    killed, former = time.monotonic(), file_of(cluster)
     for last in [False] * dice.randrange(3) + [True]:
         time.sleep(dice.uniform(0, 1.5))
+        started = time.monotonic()
         peer.start()
-        shown = new_file(cluster, former, NEW_FILE_S if last else dice.uniform(0, 0.2))
+        outdated, replaced = watch_file(cluster, former, started, NEW_FILE_S if last else dice.uniform(0, 0.2))
         if last:
-            if not shown:
+            if not replaced:
                 raise Failed("no new lookup file in %g s" % NEW_FILE_S)
-            yield killed, shown
+            yield killed, outdated
             return
-        again = time.monotonic()
         peer.kill()
         if file_of(cluster) != former:
-            yield killed, shown or again
-            killed, former = again, file_of(cluster)
+            yield killed, outdated
+            killed, former = time.monotonic(), file_of(cluster)
 
 
 def kill_for(cluster, seconds):
