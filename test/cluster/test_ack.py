@@ -9,7 +9,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from cluster import Cluster, Failed, story, wait  # noqa: E402
 
 SERVICE = "service: %s\nrun: {exec: [/bin/sleep, '1000']}\n"
-GIVE_UP = "10s"  # the daemon reports who is missing only a tenth of this before kith stops waiting
+GIVE_UP = "6s"  # long enough for every host that runs to acknowledge
 
 
 def write(cluster, name):
@@ -65,9 +65,9 @@ def who_is_missing():
         cluster.wait_alive(60)
         first, _, stopped = cluster.peers
         os.kill(stopped.pid, signal.SIGSTOP)
-        # This has to end before h3 counts as dead. In so short a time h2, or the report itself, may be late.
+        # This has to end before h3 counts as dead. In so short a time h2 may be missing too.
         done = first.kith("apply", write(cluster, "one"), "--ack", "all", "--timeout", "1s", check=False)
-        if done.returncode != 1 or ("h3" not in missing(done) and "did not respond in time" not in done.stderr):
+        if done.returncode != 1 or "h3" not in missing(done):
             raise Failed("--ack all with a stopped peer: %d, %s" % (done.returncode, done.stderr))
         first.kith("apply", write(cluster, "two"), "--ack", "majority")
         done = first.kith("apply", write(cluster, "three"), "--ack", "9", "--timeout", GIVE_UP, check=False)

@@ -390,13 +390,19 @@ kith_time confirm_settle(struct context *c, struct turn *t)
 
 /* ---- requests ---- */
 
+#define REPORT_TIME (500 * KITH_MS)
+
+/* Ends early enough for the report of who is missing to reach the client. */
 static kith_time time_of(const struct incoming *in)
 {
     uint64_t ms = in->envelope->deadline_ms;
 
     if (ms == 0 || ms > INT32_MAX)
         return CONFIRM_TIME;
-    return (kith_time)(ms - ms / 10) * KITH_MS;
+    kith_time timeout_us = (kith_time)ms * KITH_MS;
+    kith_time least_us = kith_time_min(timeout_us / 2, REPORT_TIME);
+
+    return timeout_us - (timeout_us / 10 > least_us ? timeout_us / 10 : least_us);
 }
 
 static struct confirmation *begin(const struct turn *t, const struct incoming *in,
