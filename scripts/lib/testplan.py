@@ -28,7 +28,8 @@ BATCH_TIMEOUT_S = 3600  # a batch job gets only the CPU time that real-time jobs
 COMPUTE_ONLY = {directory.replace("/", "-") for directory in layers.PURE | {"sim", "spec", "view", "jsonschema", "metrics/forecast"}}
 
 # The mesh has fixed addresses, 127.77.0.0/16, and these tests use them outside a network namespace.
-USE_MESH_ADDRESSES = {"cluster/test_mesh.py", "cluster/test_mesh_tls.py", "cluster/test_exposure.py", "cluster/long_autoscaling.py"}
+USE_MESH_ADDRESSES = {"cluster/test_mesh.py", "cluster/test_mesh_tls.py", "cluster/test_exposure.py", "cluster/long_autoscaling.py",
+                      "cluster/test_api.py"}
 
 BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn", "replays",

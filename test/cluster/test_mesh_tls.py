@@ -180,6 +180,12 @@ def renewal_disturbs_nobody(pair):
             caller.join()
     expect("answers", list(found), [(200, "fine")])
     print("    %d requests" % found[200, "fine"], flush=True)
+    # A renewal must also take effect. Only a certificate with another name shows that.
+    renew(pair, "spy.pem", 1, "web", 3600)
+    wait("the caller's new certificate", lambda: call("uninvited")[0] == 200, 30)
+    renew(pair, "api.pem", 2, "other", 3600)
+    renew(pair, "spy.pem", 1, "web", 3601)  # which ends the caller's TLS session
+    wait("the server's new certificate", lambda: call("uninvited")[0] == 503, 30)
 
 
 class Api(http.server.BaseHTTPRequestHandler):
