@@ -40,17 +40,18 @@ struct loop {
         *archivist; /* NULL: there was nothing for it yet */
     struct telemetry *telemetry;
     struct ulid self, boot;
-    kith_time due_us;   /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
-    kith_time beat_us;  /* when readers of lookups are told next that all is well */
-    bool interrupted;   /* by a first SIGINT */
-    bool stays;         /* what runs here goes on without this daemon */
-    bool more;          /* the last event was a frame that said so */
-    uint64_t given;     /* token of the last batch that the writer was given, */
-    uint64_t written;   /* and of the last one that it is done with */
-    uint64_t rows;      /* given since the heap was, */
-    uint64_t quiet;     /* and `given` when that was looked at */
-    unsigned still;     /* samples since then in which it did not change */
-    bool counts_wanted; /* the machine asked what is counted here */
+    kith_time due_us;  /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
+    kith_time beat_us; /* when readers of lookups are told next that all is well */
+    bool interrupted;  /* by a first SIGINT */
+    bool stays;        /* what runs here goes on without this daemon */
+    bool more;         /* the last event was a frame that said so */
+    uint64_t given;    /* token of the last batch that the writer was given, */
+    uint64_t written;  /* and of the last one that it is done with */
+    uint64_t rows;     /* given since the heap was, */
+    uint64_t quiet;    /* and `given` when that was looked at */
+    unsigned still;    /* samples since then in which it did not change */
+    uint64_t most_connections; /* since the heap was trimmed */
+    bool counts_wanted;        /* the machine asked what is counted here */
     bool ended;
     int exit_code;
 };
@@ -490,8 +491,18 @@ static void beat(struct loop *l)
     l->beat_us = now_us + LOOKUPS_BEAT_US;
 }
 
-/* What a burst of rows took and freed lies in all heaps: the system has it back once nothing has been stored from one
- * sample to the next. It takes milliseconds, so not for a few rows. */
+static uint64_t count_connections(const struct loop *l)
+{
+    struct links_depth lanes[LINKS_LANES];
+    uint64_t count = 0;
+    transport_depths(l->transport, lanes);
+    for (size_t i = 0; i < LINKS_LANES; i++)
+        count += lanes[i].connections;
+    return count;
+}
+
+/* A burst of rows or of connections leaves free memory in all heaps. It is returned once nothing has been stored from
+ * one sample to the next. That takes milliseconds, so it is not done for a few rows. */
 static void give_back(struct loop *l)
 {
     bool quiet = l->quiet == l->given && !is_writing(l);
@@ -499,10 +510,15 @@ static void give_back(struct loop *l)
     l->still = quiet ? l->still + 1 : 0;
     if (l->still == LOOP_STILL)
         text_pages_give_up();
-    if (!quiet || l->rows < LOOP_TRIM_ROWS)
+    uint64_t connections = count_connections(l);
+    if (connections > l->most_connections)
+        l->most_connections = connections;
+    if (!quiet ||
+        (l->rows < LOOP_TRIM_ROWS && l->most_connections - connections < LOOP_TRIM_CLOSED))
         return;
     malloc_trim(/* pad= */ 0);
     l->rows = 0;
+    l->most_connections = connections;
 }
 
 /* What changes on the host without a notification. */
@@ -526,7 +542,7 @@ static void watch_exports(struct loop *l)
 /* When the thread is awake anyway, or LOOP_SAMPLE_LATE later. */
 static void tell_sample(struct loop *l)
 {
-    if (clock_now_us() < l->sampled_us + LOOP_SAMPLE_US)
+    if (clock_now_us() < l->sampled_us + LOOP_SAMPLE_US - LOOP_SAMPLE_EARLY)
         return;
     give_back(l);
     watch_host(l);

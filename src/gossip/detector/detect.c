@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "gossip/detector/detect_internal.h"
+#include "state/hash.h"
 #include "state/journal.h"
 
 /* ---- probes and verdicts ---- */
@@ -203,7 +204,8 @@ static void detect_verdict_due(struct detect *d, struct turn *t, struct probe_st
  * tell soon that it died. Spread, since many are new to many when a cluster starts. */
 #define MEET_WITHIN (300 * KITH_MS)
 /* What is owed for so long at a tick counts against its own local health. */
-#define LATE (500 * KITH_MS)
+#define LATE       (500 * KITH_MS)
+#define TICK_EARLY (2 * KITH_MS)
 
 struct detect *detect_new(struct core *core)
 {
@@ -433,14 +435,24 @@ static void look_at(struct detect *d, struct turn *t, struct probe_state *w)
         detect_probe(d, t, w);
 }
 
+/* A step of the wall clock can bring the next tick forward, but never delays it. */
+static kith_time next_tick_us(const struct detect *d, const struct turn *t)
+{
+    uint32_t cluster = (uint32_t)hash64(ulid_bytes(&t->post->cluster));
+    uint32_t part = cluster + rings_arc(d->rings, &d->core->self);
+    kith_time phase_us = (kith_time)((uint64_t)part * DETECT_PERIOD >> 32);
+    kith_time wait_us =
+        DETECT_PERIOD - (kith_time)((uint64_t)(t->wall_us + phase_us) % DETECT_PERIOD);
+
+    /* A wall clock that runs slow has not quite reached the time of this tick. */
+    return t->now_us + wait_us + (wait_us < TICK_EARLY ? DETECT_PERIOD : 0);
+}
+
 static void tick(struct detect *d, struct turn *t, kith_time at_us)
 {
     struct probe_state *w, *next;
     size_t probed = 0, missed = 0;
-    kith_time again_us = at_us + DETECT_PERIOD;
-    if (again_us <= t->now_us)
-        again_us = t->now_us + DETECT_PERIOD;
-    timers_add(&d->timers, (struct timer){.at_us = again_us, .kind = TIMER_TICK});
+    timers_add(&d->timers, (struct timer){.at_us = next_tick_us(d, t), .kind = TIMER_TICK});
     if (t->now_us < d->core->settles_us)
         return;
 

@@ -3,7 +3,7 @@
 /*
  * The failure detector.
  *
- * Once a second, in one tick with its own phase, a peer probes the members that it observes (rings.h). A probe without
+ * Once a second, in one tick, a peer probes the members that it observes (rings.h). A probe without
  * a response after half of its timeout (probe_state_timeout()) is repeated on the bulk socket: one lost packet can
  * stall a TCP connection for seconds, but rarely stalls both. After the full timeout the member is a suspect, and its
  * observers vote (failure_quorum.h). A closed connection is a hint: the member is probed immediately with a shorter
@@ -11,6 +11,9 @@
  * probed indefinitely, and a member that sends while it is considered dead is notified of that. It refutes the verdict,
  * which is how the sides of a partition find each other again. local_health.h handles misses that are this peer's own
  * fault. Responses also carry a digest of all rows: if two idle peers differ, they repair immediately.
+ *
+ * Peers in one arc of the ring tick at the same time of their wall clocks. A peer then sends and answers nearly all its
+ * probes in one wake-up, which costs more than the frames themselves. Clocks that differ only lose this saving.
  *
  * Timers: the tick, a probe's timeout, the next check for silent members, and this peer's turn to write a verdict.
  */

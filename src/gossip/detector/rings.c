@@ -180,6 +180,15 @@ size_t rings_wanted(size_t members)
     return k < RINGS_OBSERVERS ? k : RINGS_OBSERVERS;
 }
 
+uint32_t rings_arc(const struct rings *r, const struct ulid *id)
+{
+    uint32_t within_arc = UINT32_MAX;
+
+    for (size_t members = r->count + r->fresh_n; members >= (size_t)2 * RINGS_ARC; members /= 2)
+        within_arc >>= 1;
+    return (uint32_t)(place_of(id, 0).hash >> 32) & ~within_arc;
+}
+
 static bool among(const struct ulid *ids, size_t n, const struct ulid *id)
 {
     for (size_t i = 0; i < n; i++) {

@@ -36,6 +36,11 @@ bool rings_set(struct rings *r, const struct ulid *id, bool in);
  * order of the rings. Returns how many: min(rings_wanted(), others on the rings). */
 size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_OBSERVERS]);
 
+/* The ring is divided into equal arcs of RINGS_ARC to twice as many members, so most of a member's observers share its
+ * arc. Returns where the arc of `id` begins, in 2^32 parts of the ring. */
+#define RINGS_ARC 32
+uint32_t rings_arc(const struct rings *r, const struct ulid *id);
+
 /* The members that `id` observes, itself on the rings. At most RINGS_SUBJECTS, ordered by the rings. */
 #define RINGS_SUBJECTS (4 * RINGS_OBSERVERS)
 size_t rings_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_SUBJECTS]);

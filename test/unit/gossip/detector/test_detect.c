@@ -510,6 +510,33 @@ static void a_doubt_that_is_over_does_not_make_one_wait(void **unused)
     detect_free(d);
 }
 
+/* The number of 10 ms slices of a second in which any peer sends a probe. */
+static unsigned slices_with_probes(struct cluster *c)
+{
+    unsigned slices = 0;
+    for (int i = 0; i < 100; i++) {
+        uint64_t before = cluster_count(c, "gossip.probes_sent");
+        cluster_run(c, 10 * KITH_MS);
+        slices += cluster_count(c, "gossip.probes_sent") > before;
+    }
+    return slices;
+}
+
+static void peers_probe_together_and_no_clock_step_delays_a_probe(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(20);
+    assert_int_equal(slices_with_probes(c), 1);
+    for (int i = 0; i < 12; i++) {
+        int64_t before = node_count(c, 0, "gossip.probes_sent");
+        c->clock_us[0] += i % 2 ? 130 * KITH_MS : -370 * KITH_MS;
+        cluster_run(c, DETECT_PERIOD + 2 * KITH_MS);
+        assert_true(node_count(c, 0, "gossip.probes_sent") > before);
+    }
+    assert_true(cluster_agrees(c, 0));
+    cluster_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -538,6 +565,7 @@ int main(void)
         cmocka_unit_test(several_may_vanish_together),
         cmocka_unit_test(nobody_is_woken_for_what_was_answered),
         cmocka_unit_test(a_doubt_that_is_over_does_not_make_one_wait),
+        cmocka_unit_test(peers_probe_together_and_no_clock_step_delays_a_probe),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

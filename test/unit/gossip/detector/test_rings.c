@@ -131,6 +131,28 @@ static void a_member_that_goes_is_replaced_and_the_other_observers_stay(void **u
     rings_free(r);
 }
 
+static void most_observers_share_the_arc_of_their_subject(void **unused)
+{
+    (void)unused;
+    static const unsigned sizes[] = {3, 2 * RINGS_ARC - 1, 2 * RINGS_ARC, 1000};
+    for (size_t s = 0; s < sizeof(sizes) / sizeof(sizes[0]); s++) {
+        struct rings *r = rings_of(sizes[s]);
+        struct ulid first = id_of(0), observers[RINGS_OBSERVERS];
+        size_t pairs = 0, shared = 0, with_first = 0;
+        for (unsigned i = 0; i < sizes[s]; i++) {
+            struct ulid id = id_of(i);
+            size_t n = rings_observers(r, &id, observers);
+            pairs += n;
+            while (n > 0)
+                shared += rings_arc(r, &observers[--n]) == rings_arc(r, &id);
+            with_first += rings_arc(r, &id) == rings_arc(r, &first);
+        }
+        assert_in_range(shared, sizes[s] < 2 * RINGS_ARC ? pairs : pairs * 3 / 4, pairs);
+        assert_in_range(with_first, 1, 3 * RINGS_ARC);
+        rings_free(r);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -140,6 +162,7 @@ int main(void)
         cmocka_unit_test(subjects_are_those_that_one_observes),
         cmocka_unit_test(the_order_of_arrival_does_not_matter),
         cmocka_unit_test(a_member_that_goes_is_replaced_and_the_other_observers_stay),
+        cmocka_unit_test(most_observers_share_the_arc_of_their_subject),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
