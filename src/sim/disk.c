@@ -4,18 +4,41 @@
 #include "base/tree.h"
 
 #include <assert.h>
+#include <string.h>
 
-struct entry {
-    TREE_ENTRY(entry) by_key;
-    bool local;
-    struct bytes key, value;
+/* A key with one value, on any number of disks. */
+struct stored {
+    struct store_write write; /* first. Its key and value follow this struct */
+    TREE_ENTRY(stored) by_content;
+    uint32_t disks;
 };
 
-static int entry_compare(const struct entry *a, const struct entry *b)
+static int key_compare(const struct store_write *a, const struct store_write *b)
 {
     if (a->local != b->local)
         return a->local ? 1 : -1;
     return bytes_compare(a->key, b->key);
+}
+
+static int stored_compare(const struct stored *a, const struct stored *b)
+{
+    int order = key_compare(&a->write, &b->write);
+    return order ? order : bytes_compare(a->write.value, b->write.value);
+}
+TREE_DEFINE(stored_tree, stored, by_content, stored_compare)
+
+struct disk_pool {
+    struct stored_tree tree;
+};
+
+struct entry {
+    TREE_ENTRY(entry) by_key;
+    const struct store_write *write; /* of a struct stored */
+};
+
+static int entry_compare(const struct entry *a, const struct entry *b)
+{
+    return key_compare(a->write, b->write);
 }
 TREE_DEFINE(entry_tree, entry, by_key, entry_compare)
 
@@ -28,6 +51,7 @@ struct batch {
 
 struct disk {
     uint32_t host;
+    struct disk_pool *pool;
     struct rng *rng;
     struct sim_queue *queue;
     struct fault_counts *counts;
@@ -40,10 +64,54 @@ struct disk {
     bool slow, full;
 };
 
-struct disk *disk_new(uint32_t host, struct rng *rng, struct sim_queue *queue,
-                      struct fault_counts *counts)
+struct disk_pool *disk_pool_new(void)
+{
+    return mem_alloc(sizeof(struct disk_pool));
+}
+
+void disk_pool_free(struct disk_pool *pool)
+{
+    assert(TREE_EMPTY(&pool->tree));
+    mem_free(pool);
+}
+
+static struct bytes copy_to(uint8_t *at, struct bytes b)
+{
+    if (b.len > 0)
+        memcpy(at, b.data, b.len);
+    return bytes_of(at, b.len);
+}
+
+static const struct store_write *pool_take(struct disk_pool *pool, const struct store_write *w)
+{
+    struct stored wanted = {.write = *w};
+    struct stored *s = TREE_FIND(stored_tree, &pool->tree, &wanted);
+    if (!s) {
+        s = mem_alloc(sizeof(*s) + w->key.len + w->value.len);
+        uint8_t *bytes = (uint8_t *)(s + 1);
+        s->write = (struct store_write){.local = w->local,
+                                        .key = copy_to(bytes, w->key),
+                                        .value = copy_to(bytes + w->key.len, w->value)};
+        TREE_INSERT(stored_tree, &pool->tree, s);
+    }
+    s->disks++;
+    return &s->write;
+}
+
+static void pool_release(struct disk_pool *pool, const struct store_write *w)
+{
+    struct stored *s = (struct stored *)(uintptr_t)w;
+    if (--s->disks > 0)
+        return;
+    TREE_REMOVE(stored_tree, &pool->tree, s);
+    mem_free(s);
+}
+
+struct disk *disk_new(uint32_t host, struct disk_pool *pool, struct rng *rng,
+                      struct sim_queue *queue, struct fault_counts *counts)
 {
     struct disk *d = mem_alloc(sizeof(*d));
+    d->pool = pool;
     d->host = host;
     d->rng = rng;
     d->queue = queue;
@@ -52,15 +120,12 @@ struct disk *disk_new(uint32_t host, struct rng *rng, struct sim_queue *queue,
     return d;
 }
 
-static struct bytes copy_of(struct bytes b)
+static void entry_remove(struct disk *d, struct entry *e)
 {
-    return bytes_of(mem_copy(b.data, b.len), b.len);
-}
-
-static void entry_free(struct entry *e)
-{
-    mem_free((void *)(uintptr_t)e->key.data);
-    mem_free((void *)(uintptr_t)e->value.data);
+    TREE_REMOVE(entry_tree, &d->tree, e);
+    d->count--;
+    d->locals -= e->write->local;
+    pool_release(d->pool, e->write);
     mem_free(e);
 }
 
@@ -86,8 +151,7 @@ void disk_free(struct disk *d)
     drop_batches(d);
     TREE_FOREACH_SAFE(e, entry_tree, &d->tree, next)
     {
-        TREE_REMOVE(entry_tree, &d->tree, e);
-        entry_free(e);
+        entry_remove(d, e);
     }
     mem_free(d);
 }
@@ -142,27 +206,24 @@ void disk_store(struct disk *d, const struct effect_store *batch, uint32_t run, 
 
 static void write_one(struct disk *d, const struct store_write *w)
 {
-    struct entry key = {.local = w->local, .key = w->key};
+    struct entry key = {.write = w};
     struct entry *e = TREE_FIND(entry_tree, &d->tree, &key);
     if (w->value.len == 0 && (w->local || base_get(d, w->key).len == 0)) {
-        if (e) {
-            TREE_REMOVE(entry_tree, &d->tree, e);
-            d->count--;
-            d->locals -= w->local;
-            entry_free(e);
-        }
+        if (e)
+            entry_remove(d, e);
         return;
     }
-    if (!e) {
-        e = mem_alloc(sizeof(*e));
-        e->local = w->local;
-        e->key = copy_of(w->key);
-        TREE_INSERT(entry_tree, &d->tree, e);
-        d->count++;
-        d->locals += w->local;
+    const struct store_write *shared = pool_take(d->pool, w);
+    if (e) {
+        pool_release(d->pool, e->write);
+        e->write = shared;
+        return;
     }
-    mem_free((void *)(uintptr_t)e->value.data);
-    e->value = copy_of(w->value);
+    e = mem_alloc(sizeof(*e));
+    e->write = shared;
+    TREE_INSERT(entry_tree, &d->tree, e);
+    d->count++;
+    d->locals += w->local;
 }
 
 static uint64_t apply_first(struct disk *d)
@@ -215,9 +276,9 @@ uint64_t disk_crash(struct disk *d, bool power_lost)
 
 static struct bytes durable_value(const struct disk *d, struct bytes storage_key)
 {
-    struct entry key = {.key = storage_key};
+    struct entry key = {.write = &(struct store_write){.key = storage_key}};
     const struct entry *e = TREE_FIND(entry_tree, (struct entry_tree *)(uintptr_t)&d->tree, &key);
-    return e ? e->value : base_get(d, storage_key);
+    return e ? e->write->value : base_get(d, storage_key);
 }
 
 bool disk_has(const struct disk *d, struct bytes storage_key)
@@ -247,17 +308,18 @@ void disk_load(const struct disk *d, struct event_start *ret, struct arena *mem)
     size_t r = 0, l = 0;
     struct entry *e;
     TREE_FOREACH (e, entry_tree, (struct entry_tree *)(uintptr_t)&d->tree) {
-        if (e->local) {
-            locals[l++] = (struct local_row){.name = e->key, .value = e->value};
+        const struct store_write *w = e->write;
+        if (w->local) {
+            locals[l++] = (struct local_row){.name = w->key, .value = w->value};
             continue;
         }
         int c = -1;
-        while (b < base_n && (c = bytes_compare(d->base->records[b].key, e->key)) < 0)
+        while (b < base_n && (c = bytes_compare(d->base->records[b].key, w->key)) < 0)
             records[r++] = d->base->records[b++].value;
         if (b < base_n && c == 0)
             b++;
-        if (e->value.len > 0)
-            records[r++] = e->value;
+        if (w->value.len > 0)
+            records[r++] = w->value;
     }
     while (b < base_n)
         records[r++] = d->base->records[b++].value;

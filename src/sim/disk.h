@@ -20,8 +20,12 @@ struct disk_base {
     size_t count;
 };
 
-struct disk *disk_new(uint32_t host, struct rng *rng, struct sim_queue *queue,
-                      struct fault_counts *counts);
+/* Hosts store mostly the same records, so the disks of a pool keep each only once. It must outlive them. */
+struct disk_pool *disk_pool_new(void);
+void disk_pool_free(struct disk_pool *pool);
+
+struct disk *disk_new(uint32_t host, struct disk_pool *pool, struct rng *rng,
+                      struct sim_queue *queue, struct fault_counts *counts);
 void disk_free(struct disk *d);
 void disk_set_base(struct disk *d, const struct disk_base *base); /* borrowed until disk_free() */
 

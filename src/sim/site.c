@@ -261,7 +261,7 @@ static void furnish(struct site *s)
     rng_bytes(w->rng, seed.b, sizeof(seed.b));
     keys_sign_pair(&s->sign, &seed);
     keys_curve_pair(&s->curve, &s->sign);
-    s->disk = disk_new(s->index, w->rng, w->queue, w->counts);
+    s->disk = disk_new(s->index, w->disks, w->rng, w->queue, w->counts);
     s->procs = sim_procs_new(s->index, w->rng, w->queue, w->counts);
     s->wall_offset_us = rng_between(w->rng, -300 * KITH_MS, 300 * KITH_MS);
     if (w->leases)

@@ -34,6 +34,7 @@ struct site_world {
     struct measure *measure;
     struct sim_folders *folders;
     struct contents *contents; /* each record once, however many hosts hold it */
+    struct disk_pool *disks;   /* the same on their disks */
     uint32_t ways;             /* by which each host listens: tcp, ws, ipc */
     bool warm;                 /* without keys, and everybody starts with everybody's member row */
     const struct disk_base *base;

@@ -131,6 +131,7 @@ static void make_sites(struct world *w, const struct world_options *o)
     struct site_world *c = &w->common;
     const struct scenario *s = o->scenario;
     c->contents = contents_new();
+    c->disks = disk_pool_new();
     c->folders = sim_data_dirs_new();
     c->alerts = sim_alerts_new(o->peers);
     c->net = net_new(o->peers, o->map, &w->rng, &w->queue, &w->counts);
@@ -195,6 +196,7 @@ static void teardown(struct world *w)
         site_free(w->common.sites[i]);
     mem_free(w->common.sites);
     contents_free(w->common.contents);
+    disk_pool_free(w->common.disks);
     sim_data_dirs_free(w->common.folders);
     sim_alerts_free(w->common.alerts);
     for (size_t i = 0; i < w->base.count; i++) {

@@ -8,6 +8,7 @@ struct bench {
     struct rng rng;
     struct sim_queue queue;
     struct fault_counts counts;
+    struct disk_pool *pool;
     struct disk *disk;
 };
 
@@ -15,12 +16,14 @@ static void bench_init(struct bench *b, uint64_t seed)
 {
     *b = (struct bench){0};
     rng_seed(&b->rng, seed);
-    b->disk = disk_new(0, &b->rng, &b->queue, &b->counts);
+    b->pool = disk_pool_new();
+    b->disk = disk_new(0, b->pool, &b->rng, &b->queue, &b->counts);
 }
 
 static void bench_deinit(struct bench *b)
 {
     disk_free(b->disk);
+    disk_pool_free(b->pool);
     sim_queue_deinit(&b->queue);
 }
 
@@ -170,6 +173,35 @@ static void what_was_there_before_the_run_can_be_replaced_and_removed(void **unu
     bench_deinit(&b);
 }
 
+static struct bytes write_and_read(struct disk *d, const char *value)
+{
+    struct store_write write = {.key = bytes_str("key"), .value = bytes_str(value)};
+    uint64_t token;
+
+    disk_store(d, &(struct effect_store){.token = 1, .writes = &write, .writes_n = 1},
+               /* run= */ 1, /* now_us= */ 0);
+    assert_int_equal(disk_done(d, &token), EVENT_STORED);
+    return disk_last(d, write.key);
+}
+
+static void disks_share_equal_records_and_change_separately(void **state)
+{
+    (void)state;
+    struct bench b;
+
+    bench_init(&b, 1);
+    struct disk *other = disk_new(1, b.pool, &b.rng, &b.queue, &b.counts);
+
+    assert_ptr_equal(write_and_read(b.disk, "same").data, write_and_read(other, "same").data);
+    assert_true(bytes_equal_str(write_and_read(other, "changed"), "changed"));
+    assert_true(bytes_equal_str(disk_last(b.disk, bytes_str("key")), "same"));
+    assert_true(bytes_equal_str(write_and_read(b.disk, "changed"), "changed"));
+    assert_int_equal(write_and_read(other, "").len, 0);
+    disk_free(other);
+    assert_true(bytes_equal_str(disk_last(b.disk, bytes_str("key")), "changed"));
+    bench_deinit(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -178,6 +210,7 @@ int main(void)
         cmocka_unit_test(a_power_cut_loses_the_newest_whole_batches_never_one_in_between),
         cmocka_unit_test(a_full_disk_fails_all_that_is_under_way),
         cmocka_unit_test(what_was_there_before_the_run_can_be_replaced_and_removed),
+        cmocka_unit_test(disks_share_equal_records_and_change_separately),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
