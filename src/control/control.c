@@ -484,6 +484,11 @@ void control_lookup_failed(struct control *c, const struct turn *t)
     lookups_begin(&c->endpoints, &c->context, t, t->now_us + LOOKUPS_RETRY);
 }
 
+void control_surge(struct control *c, kith_time until_us)
+{
+    c->place.surge_until_us = until_us;
+}
+
 void control_tell(struct control *c, struct turn *t)
 {
     if (relayed_begin(&c->endpoints, &c->context))

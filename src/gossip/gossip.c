@@ -6,6 +6,7 @@
 #include "gossip/gossip.h"
 
 #include "base/mem.h"
+#include "gossip/broadcast/broadcast.h"
 #include "gossip/broadcast/overlay.h"
 #include "gossip/common/core.h"
 #include "gossip/detector/detect.h"
@@ -324,6 +325,21 @@ void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
 void gossip_broadcast(struct gossip *g, struct turn *t, struct bytes rows_payload)
 {
     overlay_broadcast(g->overlay, t, rows_payload);
+}
+
+void gossip_surge(struct gossip *g, kith_time until_us)
+{
+    g->core.surge_until_us = until_us;
+}
+
+bool gossip_is_behind(const struct gossip *g)
+{
+    return broadcast_is_behind(overlay_broadcasts(g->overlay));
+}
+
+void gossip_forward_now(struct gossip *g, kith_time now_us)
+{
+    broadcast_forward_now(overlay_broadcasts(g->overlay), now_us);
 }
 
 void gossip_sample(struct gossip *g, struct turn *t, const struct event_sample *sample)

@@ -5,6 +5,7 @@ kith_peer = static_library(
         'end.c',
         'info.c',
         'outbox.c',
+        'pacing.c',
         'peer.c',
         'store_watch.c',
         'stream_gate.c',

@@ -5,7 +5,7 @@
  *   2. parts hear of every row that changed, and may write more, until nothing changes;
  *   3. rows written here go to the others as soon as they are on disk here;
  *   4. the step's writes leave as one store batch; after a frame behind which there are more, these two
- *      wait for the last of them, so that a burst costs one batch and few messages;
+ *      wait for the last of them, so that a burst costs one batch and few messages. They also wait for pacing.h;
  *   5. what waits for a batch stays in the outbox, the rest leaves.
  */
 #include "peer/peer.h"
@@ -18,6 +18,7 @@
 #include "peer/end.h"
 #include "peer/info.h"
 #include "peer/outbox.h"
+#include "peer/pacing.h"
 #include "peer/store_watch.h"
 #include "peer/stream_gate.h"
 #include "state/journal.h"
@@ -48,6 +49,7 @@ struct peer {
     struct end end;
     struct info_about about;
     struct store_watch disk;
+    struct pacing pacing;
     kith_time state_at_us; /* when the state or the members want the time */
     bool anew;             /* it begins again, and waits for nothing but the disk */
     bool backing_up;       /* before that */
@@ -459,9 +461,21 @@ static void dispatch(struct peer *p, struct turn *t, const struct event *event, 
     }
 }
 
+static void pace_row(struct peer *p, struct turn *t, const struct row *row, bool moved)
+{
+    struct paced_row paced = {.routine = pacing_is_routine(row),
+                              .own = ulid_equal(&row->origin, &p->post.self),
+                              .moved_member = moved};
+
+    pacing_add(&p->pacing, paced, members_alive(p->members), t->now_us);
+    if (!paced.routine)
+        gossip_forward_now(p->gossip, t->now_us);
+}
+
 static void tell_row(struct peer *p, struct turn *t, const struct row *row,
                      const struct member *before)
 {
+    pace_row(p, t, row, before != NULL);
     gossip_changed(p->gossip, t, row, before);
     control_changed(p->control, t, row, before);
     if (before)
@@ -542,7 +556,7 @@ static void begin_anew(struct peer *p, struct turn *t, struct bytes backup_error
 static void push(struct peer *p, struct turn *t)
 {
     struct buf rows = {0};
-    uint64_t before = effects_wait(t->out, state_token(p->state));
+    uint64_t before = effects_wait(t->out, state_unstored(p->state));
     while (state_take_push(p->state, &rows)) {
         gossip_broadcast(p->gossip, t, buf_bytes(&rows));
         buf_reset(&rows);
@@ -555,10 +569,17 @@ static void push(struct peer *p, struct turn *t)
  * then. */
 static void push_and_store(struct peer *p, struct turn *t)
 {
-    if (p->backing_up || !store_watch_takes(&p->disk, t))
+    if (p->backing_up || !store_watch_takes(&p->disk, t)) {
+        pacing_suspend(&p->pacing);
         return;
-    push(p, t);
-    state_take_batch(p->state, t->out);
+    }
+    bool unstored = state_unstored(p->state) == state_token(p->state);
+    enum pacing_action action = pacing_decide(&p->pacing, unstored, t->now_us);
+
+    if (action == PACING_PUSH_AND_STORE)
+        push(p, t);
+    if (action != PACING_WAIT)
+        state_take_batch(p->state, t->out);
 }
 
 /* Moves the end of the run on. True: the daemon ends with this step. */
@@ -593,11 +614,20 @@ static kith_time state_at(const struct peer *p, const struct event *event)
     return left_us < KITH_NEVER - event->now_us ? event->now_us + left_us : KITH_NEVER;
 }
 
+static void follow_surge(struct peer *p, const struct turn *t)
+{
+    if (gossip_is_behind(p->gossip))
+        pacing_prolong(&p->pacing, t->now_us);
+    gossip_surge(p->gossip, p->pacing.surge_until_us);
+    control_surge(p->control, p->pacing.surge_until_us);
+}
+
 /* An event and all that follows from it. True: the daemon ends. */
 static bool live(struct peer *p, struct turn *t, const struct event *event, struct effects *ret)
 {
     uint64_t stamp;
 
+    follow_surge(p, t);
     dispatch(p, t, event, ret);
     settle(p, t);
     if (gossip_starts_empty(p->gossip, &stamp)) {
@@ -636,11 +666,14 @@ int peer_step(struct peer *p, const struct event *event, struct effects *ret)
         wait_for_disk(p, &t, event, ret);
     else
         ends = live(p, &t, event, ret);
-    if (ends || p->anew || event->kind != EVENT_FRAME || !event->frame.more) {
-        if (!p->anew)
-            control_tell(p->control, &t);
+    bool flush = ends || p->anew || event->kind != EVENT_FRAME || !event->frame.more;
+    if (flush && !p->anew)
+        control_tell(p->control, &t);
+    pacing_see_effects(&p->pacing, &p->step, state_token(p->state));
+    if (ends || p->anew)
+        pacing_hurry(&p->pacing);
+    if (flush)
         push_and_store(p, &t);
-    }
     if (ends)
         effects_add(&p->step, &(struct effect){.kind = EFFECT_EXIT});
     outbox_pass(p->outbox, &p->step, ret);
@@ -662,5 +695,6 @@ kith_time peer_deadline(const struct peer *p)
     at = kith_time_min(at, control_deadline(p->control));
     at = kith_time_min(at, end_deadline(&p->end));
     at = kith_time_min(at, store_watch_deadline(&p->disk));
+    at = kith_time_min(at, pacing_deadline(&p->pacing));
     return kith_time_min(at, p->state_at_us);
 }

@@ -170,10 +170,12 @@ static enum run_course unclaimed(struct place *place, struct context *c, struct 
     come_again(place, t, RUNS_LOOK);
     if (!node_lives(&c->catalog, &p->row.node))
         return RUN_FREE;
-    if (i ? i->state == INSTANCE_STATE_REFUSED : age_us(t, p) >= VACANCY_UNHEARD)
+    kith_time wait_us = vacancy_unheard_wait(place, age_us(t, p), t->now_us);
+
+    if (i ? i->state == INSTANCE_STATE_REFUSED : wait_us == 0)
         return refused(place, t, p);
     if (!i)
-        come_again(place, t, VACANCY_UNHEARD - age_us(t, p));
+        come_again(place, t, wait_us);
     return RUN_GOES_ON;
 }
 

@@ -151,15 +151,24 @@ static bool is_elsewhere(const struct catalog *c, const struct instance *i, cons
     return i && !instance_is_of(i, slot) && instance_placed(c, i);
 }
 
+kith_time vacancy_unheard_wait(const struct place *p, kith_time age_us, kith_time now_us)
+{
+    if (age_us < VACANCY_UNHEARD)
+        return kith_time_min(VACANCY_UNHEARD - age_us, VACANCY_UNHEARD);
+    if (now_us >= p->surge_until_us || age_us >= VACANCY_UNHEARD_SURGE)
+        return 0;
+    return kith_time_min(VACANCY_UNHEARD_SURGE - age_us, p->surge_until_us - now_us);
+}
+
 /* Its host lives, and has said nothing of it for long: a disk that takes no writes keeps all that it would say. */
 static bool is_unheard(struct place *p, const struct turn *t, struct vacancy *v)
 {
-    kith_time age_us = t->wall_us - decided_us(v->former);
+    kith_time wait_us = vacancy_unheard_wait(p, t->wall_us - decided_us(v->former), t->now_us);
 
     if (v->slot.len == SLOT_NODE_LEN || on_hold(p, t, v))
         return false;
-    if (age_us < VACANCY_UNHEARD) {
-        again_at(p, t->now_us + kith_time_min(VACANCY_UNHEARD - age_us, VACANCY_UNHEARD));
+    if (wait_us > 0) {
+        again_at(p, t->now_us + wait_us);
         return false;
     }
     v->why = "its host does not start it";

@@ -12,7 +12,9 @@
  *   some run        the placement names the first of them, or else the next epoch does. Another host's decision is
  *                   left alone for a period that doubles each time this host has replaced a decision for the slot
  *   none runs       if W's host is alive, it starts W. If it refused W, failed to run it, or gives it up: free
- *                   immediately. If it reports nothing about W: free after VACANCY_UNHEARD
+ *                   immediately. If it reports nothing about W: free after VACANCY_UNHEARD. During a surge of
+ *                   starts its report may only be late, and placing W again would add to the load: free after
+ *                   VACANCY_UNHEARD_SURGE
  *   W's host left   free immediately
  *   W's host is silent (lost.h probes it):
  *     W's port accepts     not free: W serves, and only its daemon is down. The placement then records that, unless
@@ -39,16 +41,17 @@
 #include "control/placement/rank.h"
 #include "control/placement/version_check.h"
 
-#define PLACE_HOLD      (1 * KITH_SEC)
-#define PLACE_HOLD_MAX  (5 * KITH_SEC) /* while members keep coming */
-#define PLACE_CONTEST   (1 * KITH_SEC) /* by the wall clock of the one that decided */
-#define CONTEST_MAX     6              /* it doubles so often: 64 s */
-#define CONTESTS_MAX    1024
-#define VACANCY_BACK    (60 * KITH_SEC)
-#define VACANCY_ALONE   (30 * KITH_SEC) /* partition: available */
-#define VACANCY_UNHEARD (15 * KITH_SEC)
-#define VACANCY_NEWS    (1 * KITH_SEC)  /* until it is known what a host says to it */
-#define VACANCY_HEARD   (250 * KITH_MS) /* until an instance's host knows what was decided */
+#define PLACE_HOLD            (1 * KITH_SEC)
+#define PLACE_HOLD_MAX        (5 * KITH_SEC) /* while members keep coming */
+#define PLACE_CONTEST         (1 * KITH_SEC) /* by the wall clock of the one that decided */
+#define CONTEST_MAX           6              /* it doubles so often: 64 s */
+#define CONTESTS_MAX          1024
+#define VACANCY_BACK          (60 * KITH_SEC)
+#define VACANCY_ALONE         (30 * KITH_SEC) /* partition: available */
+#define VACANCY_UNHEARD       (15 * KITH_SEC)
+#define VACANCY_UNHEARD_SURGE (2 * KITH_MIN)
+#define VACANCY_NEWS          (1 * KITH_SEC)  /* until it is known what a host says to it */
+#define VACANCY_HEARD         (250 * KITH_MS) /* until an instance's host knows what was decided */
 
 /* How often this peer replaced what others decided for a slot. */
 struct contest {
@@ -71,11 +74,15 @@ struct place { /* a zeroed one is valid */
     kith_time joining_from_us; /* the first of a row of such moments */
     kith_time at_us;           /* when services that were left alone are looked at again */
     kith_time runs_us;         /* when jobs are; KITH_NEVER: there is none */
+    kith_time surge_until_us;  /* see control_surge() */
     kith_time filled_us;       /* when the latest turn was, and: */
     uint32_t filled;           /* slots that got a host in this turn */
     uint32_t fruitless; /* of the service that is looked at, one after the other that found none */
     bool spareless;     /* and it has no instance to spare */
 };
+
+/* How much longer a live host has to report on an instance that was placed `age_us` ago; 0: the time is over. */
+kith_time vacancy_unheard_wait(const struct place *p, kith_time age_us, kith_time now_us);
 
 enum vacancy_kind {
     VACANCY_NONE, /* it is filled, or to be waited for */

@@ -194,7 +194,9 @@ static void announce(struct broadcast *s, struct turn *t)
 
 static void have(struct broadcast *s, struct turn *t, const struct cast_id *id)
 {
-    kith_time gather_us = is_busy(s, t->now_us) ? BROADCAST_GATHER_BUSY : BROADCAST_GATHER;
+    kith_time gather_us = core_is_surging(s->core, t->now_us) ? BROADCAST_ANNOUNCE_SURGE
+                          : is_busy(s, t->now_us)             ? BROADCAST_GATHER_BUSY
+                                                              : BROADCAST_GATHER;
 
     s->haves[s->haves_n++] = *id;
     if (s->haves_n == HAVE_IDS_MAX_ITEMS || t->now_us - s->had_us >= gather_us)
@@ -244,11 +246,24 @@ static void forward(struct broadcast *s, struct turn *t, int slot, struct bytes 
 {
     /* What waits for the disk would hold up the others in its frame. */
     if (is_busy(s, t->now_us) && t->out->wait == 0 && reads_casts(s, slot)) {
+        kith_time gather_us = core_is_surging(s->core, t->now_us) ? BROADCAST_GATHER_SURGE : 0;
+
         cast_queue_add(&s->queues[slot], s->links, t, slot, payload);
-        s->forward_us = kith_time_min(s->forward_us, t->now_us);
+        s->forward_us = kith_time_min(s->forward_us, t->now_us + gather_us);
     } else {
         neighbours_send(s->links, t, slot, WIRE_CAST, payload);
     }
+}
+
+bool broadcast_is_behind(const struct broadcast *s)
+{
+    return s->missing.count >= BROADCAST_BEHIND;
+}
+
+void broadcast_forward_now(struct broadcast *s, kith_time now_us)
+{
+    if (s->forward_us != KITH_NEVER)
+        s->forward_us = kith_time_min(s->forward_us, now_us);
 }
 
 static void pass_on(struct broadcast *s, struct turn *t, struct message *m)
@@ -484,9 +499,11 @@ void broadcast_made(struct broadcast *s, struct turn *t, int slot)
 
 void broadcast_time(struct broadcast *s, struct turn *t)
 {
-    for (int i = 0; s->forward_us != KITH_NEVER && i < NEIGHBOURS_MAX; i++)
-        cast_queue_send(&s->queues[i], s->links, t, i);
-    s->forward_us = KITH_NEVER;
+    if (t->now_us >= s->forward_us) {
+        for (int i = 0; i < NEIGHBOURS_MAX; i++)
+            cast_queue_send(&s->queues[i], s->links, t, i);
+        s->forward_us = KITH_NEVER;
+    }
     if (t->now_us >= s->have_us)
         announce(s, t);
     if (t->now_us >= s->missing.due_us)

@@ -28,6 +28,9 @@
  * - It gathers announcements for BROADCAST_GATHER_BUSY.
  * - It does not pull what the tree is only slow to deliver (missing.h).
  *
+ * During a surge of starting instances (peer/pacing.h), broadcasts wait BROADCAST_GATHER_SURGE for others to share their
+ * frame, unless one has a row that cannot wait. Announcements are gathered for BROADCAST_ANNOUNCE_SURGE.
+ *
  * Source: Plumtree (Leitao, Pereira, Rodrigues, 2007) for eager and lazy links, announcements and grafts. Here a graft
  * only pulls a payload; the beacons maintain the tree.
  *
@@ -49,9 +52,11 @@
 #define BROADCAST_LATE_MAX   (600 * KITH_MS)
 /* Announcements go at once after a quiet time, and else gathered so long: under loss each frame on a connection
  * holds up those behind it, and pulls wait longer than this anyway. */
-#define BROADCAST_GATHER      (50 * KITH_MS)
-#define BROADCAST_GATHER_BUSY (250 * KITH_MS)
-#define BROADCAST_BUSY        (100 * KITH_MS)
+#define BROADCAST_GATHER         (50 * KITH_MS)
+#define BROADCAST_GATHER_BUSY    (250 * KITH_MS)
+#define BROADCAST_BUSY           (100 * KITH_MS)
+#define BROADCAST_GATHER_SURGE   (50 * KITH_MS)
+#define BROADCAST_ANNOUNCE_SURGE KITH_SEC
 /* Pulled broadcasts that are sent a second, and at once after a quiet time. */
 #define BROADCAST_PULLS       500
 #define BROADCAST_PULLS_BURST 1000
@@ -77,6 +82,12 @@ bool broadcast_receive(struct broadcast *s, struct turn *t, const struct incomin
 /* Sends on what was new in that frame, if anything. Without its rows when some were not signed by their owners: whoever
  * sends those is named. The others are left to repair then. */
 void broadcast_pass_on(struct broadcast *s, struct turn *t, bool with_rows);
+
+/* At least BROADCAST_BEHIND broadcasts were announced and have not arrived. */
+#define BROADCAST_BEHIND 16
+bool broadcast_is_behind(const struct broadcast *s);
+/* What waits to be forwarded leaves with the next time event, which is due at once. */
+void broadcast_forward_now(struct broadcast *s, kith_time now_us);
 
 void broadcast_gone(struct broadcast *s, int slot);
 /* Another neighbour: told what is fresh. */

@@ -55,6 +55,15 @@ static void wait_for_the_tree(const struct missing *m, struct missing_cast *l)
         l->due_us = until_us;
 }
 
+static void wait_for_budget(struct missing *m, struct missing_cast *l, kith_time now_us)
+{
+    static const struct token_rate rate = {MISSING_SURGE_PULLS, MISSING_SURGE_BURST};
+
+    if (l->due_us <= now_us &&
+        !token_bucket_take(&m->surge_pulls, rate, now_us, 1, /* reserve_permille= */ 0))
+        l->due_us = now_us - now_us % KITH_SEC + KITH_SEC; /* all that wait share a wake-up */
+}
+
 /* The nearest that announced it and was not asked yet; when all were, they are asked again. */
 static int whom_to_ask(const struct neighbours *links, struct missing_cast *l)
 {
@@ -89,8 +98,11 @@ void missing_pull(struct missing *m, struct core *core, const struct neighbours 
     for (uint32_t i = 0; i < m->count;) {
         struct missing_cast *l = &m->items[i];
         wait_for_the_tree(m, l);
+        if (core_is_surging(core, t->now_us))
+            wait_for_budget(m, l, t->now_us);
         int slot = l->due_us <= t->now_us ? whom_to_ask(links, l) : -1;
-        if (l->due_us <= t->now_us && (slot < 0 || l->pulls == PULLS_MAX)) {
+        if (t->now_us - l->since_us > MISSING_AGE_MAX ||
+            (l->due_us <= t->now_us && (slot < 0 || l->pulls == PULLS_MAX))) {
             core->counts.payloads_missed++;
             missing_drop(m, l);
             continue;

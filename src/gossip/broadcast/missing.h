@@ -5,12 +5,17 @@
  * that announced it. After several attempts it is counted and left to repair.
  *
  * On overloaded hosts, announcements overtake the payloads that are queued in the tree. Pulling those doubles the load
- * that caused the queue. So while payloads keep arriving late, the first pull waits for twice their lag.
+ * that caused the queue. So while payloads keep arriving late, the first pull waits for twice their lag. During a
+ * surge (gossip_surge()) pulls also have a budget, which is enough for what is lost and too small for a backlog.
  */
+#include "base/token_bucket.h"
 #include "gossip/overlay/neighbours.h"
 
-#define MISSING_MAX     256
-#define MISSING_LAG_MAX (2 * KITH_SEC)
+#define MISSING_MAX         256
+#define MISSING_LAG_MAX     (2 * KITH_SEC)
+#define MISSING_AGE_MAX     (20 * KITH_SEC) /* neighbours keep a broadcast no longer */
+#define MISSING_SURGE_PULLS 5               /* a second */
+#define MISSING_SURGE_BURST 32
 
 struct missing_cast {
     struct cast_id id;
@@ -25,6 +30,7 @@ struct missing {
     uint32_t count;
     kith_time due_us; /* the first is; KITH_NEVER: there is none */
     kith_time lag_us, lag_until_us;
+    struct token_bucket surge_pulls;
 };
 
 /* NULL: it is not missing. */

@@ -307,6 +307,11 @@ void overlay_broadcast(struct overlay *o, struct turn *t, struct bytes rows_payl
     relay_broadcast(o->relay, t, rows_payload, o->partial);
 }
 
+struct broadcast *overlay_broadcasts(struct overlay *o)
+{
+    return o->spread;
+}
+
 /* ---- for other parts ---- */
 
 bool overlay_is_full(const struct overlay *o)

@@ -49,6 +49,8 @@ bool overlay_receive(struct overlay *o, struct turn *t, const struct incoming *i
  * alive. */
 void overlay_changed(struct overlay *o, struct turn *t, const struct row *row, bool moved);
 void overlay_broadcast(struct overlay *o, struct turn *t, struct bytes rows_payload);
+struct broadcast *overlay_broadcasts(struct overlay *o); /* borrowed */
+
 /* ---- for parts that carry messages of their own over the same links ---- */
 
 /* Everybody is in view: whoever is alive hears this peer's PUB, and nothing has to be relayed. */

@@ -93,6 +93,7 @@ struct core {
     bool begins_anew;   /* the rows are to be dropped, and the daemon to start once more */
     bool directed;      /* this step's frame came on a connection made for it, not from a PUB */
     kith_time heard_us; /* when any other member was heard last */
+    kith_time surge_until_us; /* see gossip_surge() */
     kith_time well_since_us; /* most of those it probes answer in time since then; 0: they do not */
     bool pushed;             /* this step's frame was a push of rows */
     bool fresh;              /* what rows this step's frame brings are changes, not repair */
@@ -115,6 +116,10 @@ bool core_alive(const struct core *c, const struct ulid *id);
 void core_saw_delay(struct core *c, bool late);
 /* Three in ten answers come late: between 10 % of the packets are lost, where a fifth does, and 30 %, where half do. */
 bool core_sees_loss(const struct core *c);
+static inline bool core_is_surging(const struct core *c, kith_time now_us)
+{
+    return now_us < c->surge_until_us;
+}
 /* Live members but this one, which may be considered dead itself. */
 size_t core_others(const struct core *c);
 void core_measured(struct core *c, const struct ulid *id, kith_time rtt_us);

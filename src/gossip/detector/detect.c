@@ -540,7 +540,8 @@ bool detect_is_alone(const struct detect *d)
 static void compare_digests(struct detect *d, struct turn *t, struct probe_state *w, uint64_t there)
 {
     uint64_t here = state_digest(t->state);
-    if (here != there && here == w->digest_here && there == w->digest_there) {
+    if (here != there && here == w->digest_here && there == w->digest_there &&
+        !core_is_surging(d->core, t->now_us)) {
         d->core->counts.repairs_asked++;
         sync_with(d->core->sync, t, core_uri(d->core, &w->id, ADDR_ROLE_BULK));
     }

@@ -624,7 +624,9 @@ static void compare_digests(struct neighbours *n, struct turn *t, struct neighbo
                             uint64_t there)
 {
     uint64_t here = state_digest(t->state);
-    bool quiet = here == s->digest_here && there == s->digest_there;
+    /* In a surge they differ by what is on its way. Only the regular pings count then. */
+    bool surging = core_is_surging(n->core, t->now_us);
+    bool quiet = !surging && here == s->digest_here && there == s->digest_there;
     s->digest_here = here;
     s->digest_there = there;
     if (here == there) {
@@ -639,6 +641,8 @@ static void compare_digests(struct neighbours *n, struct turn *t, struct neighbo
         sync_with(n->core->sync, t, core_uri(n->core, &s->id, ADDR_ROLE_BULK));
         return;
     }
+    if (surging)
+        return;
     s->again_us = t->now_us + LOOK_AGAIN;
     neighbours_look_by(n, s->again_us);
 }

@@ -75,9 +75,9 @@ static unsigned still_there(struct world *w, const struct census *before)
     return count;
 }
 
-static void test_a_host_that_takes_nothing_up_is_passed_over(void **state)
+/* Scales s0 to 6, of which one host reports nothing. *ret_sees: a third host. */
+static struct world *with_a_still_host(kith_time surge_us, unsigned *ret_sees)
 {
-    (void)state;
     struct world *w = world_new(3);
     struct service_spec spec = world_spec("s0", 3, NULL);
     struct ulid decides;
@@ -89,9 +89,37 @@ static void test_a_host_that_takes_nothing_up_is_passed_over(void **state)
     unsigned still = decides.b[2] == w->nodes[1].id.b[2] ? 2 : 1, sees = 3 - still;
 
     w->nodes[still].still = true;
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        control_surge(w->nodes[k].control, w->now_us + surge_us);
     world_change(w, sees, COMMAND_KIND_SCALE, "s0", 6, false);
+    *ret_sees = sees;
+    return w;
+}
+
+static void test_a_host_that_takes_nothing_up_is_passed_over(void **state)
+{
+    (void)state;
+    unsigned sees;
+    struct world *w = with_a_still_host(0, &sees);
+
     world_until(w, world_healthy(w, sees, "s0") == 6, 30 * KITH_SEC);
     world_free(w);
+}
+
+static void test_a_late_report_is_awaited_until_the_surge_ends_or_the_limit(void **state)
+{
+    (void)state;
+    static const kith_time surges_us[] = {KITH_MIN, KITH_HOUR};
+
+    for (unsigned k = 0; k < sizeof surges_us / sizeof *surges_us; k++) {
+        unsigned sees;
+        struct world *w = with_a_still_host(surges_us[k], &sees);
+
+        world_pass(w, kith_time_min(surges_us[k], VACANCY_UNHEARD_SURGE) - KITH_SEC);
+        assert_true(world_healthy(w, sees, "s0") < 6);
+        world_until(w, world_healthy(w, sees, "s0") == 6, 15 * KITH_SEC);
+        world_free(w);
+    }
 }
 
 /* What ran there is gone, which its new daemon has not said yet when others hear that it lives. */
@@ -537,6 +565,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_host_that_takes_nothing_up_is_passed_over),
+        cmocka_unit_test(test_a_late_report_is_awaited_until_the_surge_ends_or_the_limit),
         cmocka_unit_test(test_what_a_host_lost_is_not_healthy_when_it_is_back),
         cmocka_unit_test(test_that_it_once_answered_without_its_daemon_says_nothing_later),
         cmocka_unit_test(test_what_a_host_kept_is_healthy_all_the_time),

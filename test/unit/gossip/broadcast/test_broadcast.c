@@ -1,4 +1,5 @@
 #include "gossip/broadcast/cast_queue.h"
+#include "gossip/broadcast/missing.h"
 #include "test.h"
 #include "view.h"
 
@@ -324,6 +325,50 @@ static void what_the_tree_delivers_late_is_not_pulled(void **unused)
     view_deinit(&v);
 }
 
+static void in_a_surge_broadcasts_wait_for_others_unless_one_is_urgent(void **unused)
+{
+    (void)unused;
+    struct view v;
+    with_a_newer_child(&v);
+    v.core.surge_until_us = KITH_NEVER;
+    for (uint64_t i = 1; i <= 3; i++)
+        assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
+    view_wait(&v, BROADCAST_GATHER_SURGE - KITH_MS);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 0);
+    view_wait(&v, KITH_MS);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1);
+
+    view_forget(&v);
+    assert_true(view_cast(&v, 6, 2, SEQ(1, 4), 3));
+    broadcast_forward_now(v.spread, v.turn.now_us);
+    view_wait(&v, 0);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1);
+    view_deinit(&v);
+}
+
+static void in_a_surge_a_loss_is_pulled_but_a_backlog_is_not(void **unused)
+{
+    (void)unused;
+    enum { BACKLOG = 200, SECONDS = 5 };
+    struct view v;
+    in_the_tree(&v);
+    v.core.surge_until_us = KITH_NEVER;
+    view_have(&v, 6, 3, SEQ(1, 1));
+    view_wait(&v, 260 * KITH_MS);
+    assert_int_equal(v.core.counts.grafts_sent, 1);
+    assert_false(broadcast_is_behind(v.spread));
+
+    for (uint64_t i = 1; i <= BACKLOG; i++)
+        view_have(&v, 6, 2, SEQ(1, i));
+    view_wait(&v, SECONDS * KITH_SEC);
+    assert_true(broadcast_is_behind(v.spread));
+    assert_in_range(v.core.counts.grafts_sent, MISSING_SURGE_BURST,
+                    1 + MISSING_SURGE_BURST + SECONDS * MISSING_SURGE_PULLS);
+    view_wait(&v, MISSING_AGE_MAX);
+    assert_false(broadcast_is_behind(v.spread));
+    view_deinit(&v);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -343,6 +388,8 @@ int main(void)
         cmocka_unit_test(what_waits_for_the_disk_is_not_queued),
         cmocka_unit_test(the_queue_of_a_lost_neighbour_is_dropped),
         cmocka_unit_test(what_the_tree_delivers_late_is_not_pulled),
+        cmocka_unit_test(in_a_surge_broadcasts_wait_for_others_unless_one_is_urgent),
+        cmocka_unit_test(in_a_surge_a_loss_is_pulled_but_a_backlog_is_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,187 @@
+/* Which batches wait during a surge of broadcasts, and for how long. */
+#include "peer/pacing.h"
+
+#include "state/table.h"
+#include "test.h"
+#include "wire/gen/service.h"
+
+#define MEMBERS  20
+#define INTERVAL (MEMBERS * PACING_PER_MEMBER)
+#define T0       (60 * KITH_SEC)
+
+static const struct paced_row own = {.routine = true, .own = true}, others = {.routine = true};
+
+static enum pacing_action decide(struct pacing *p, kith_time now_us)
+{
+    return pacing_decide(p, /* unstored= */ true, now_us);
+}
+
+/* It has received so many rows and broadcast one at T0, and has written another since. */
+static struct pacing after(struct paced_row received, unsigned rows, size_t members)
+{
+    struct pacing p = {0};
+
+    for (unsigned i = 0; i < rows; i++)
+        pacing_add(&p, received, members, T0);
+    pacing_add(&p, own, members, T0);
+    assert_int_equal(decide(&p, T0), PACING_PUSH_AND_STORE);
+    assert_true(pacing_deadline(&p) == KITH_NEVER);
+    pacing_add(&p, own, members, T0);
+    return p;
+}
+
+static struct pacing in_a_surge(void)
+{
+    return after(others, PACING_SURGE_ROWS, MEMBERS);
+}
+
+static void own_rows_wait_for_the_interval(void **state)
+{
+    struct pacing p = in_a_surge();
+
+    (void)state;
+    assert_int_equal(decide(&p, T0 + INTERVAL - 1), PACING_WAIT);
+    assert_true(pacing_deadline(&p) == T0 + INTERVAL);
+    assert_int_equal(decide(&p, T0 + INTERVAL), PACING_PUSH_AND_STORE);
+    assert_true(pacing_deadline(&p) == KITH_NEVER);
+}
+
+static void nothing_waits_without_a_surge(void **state)
+{
+    struct pacing few_rows = after(others, PACING_SURGE_ROWS - 2, MEMBERS);
+    struct pacing few_members = after(others, 1000, PACING_SURGE_MEMBERS - 1);
+    struct pacing other_rows = after((struct paced_row){0}, 1000, MEMBERS);
+
+    (void)state;
+    assert_int_equal(decide(&few_rows, T0), PACING_PUSH_AND_STORE);
+    assert_int_equal(decide(&few_members, T0), PACING_PUSH_AND_STORE);
+    assert_int_equal(decide(&other_rows, T0), PACING_PUSH_AND_STORE);
+}
+
+static void the_wait_ends_with_the_surge_or_at_the_limit(void **state)
+{
+    struct pacing p = after(others, PACING_SURGE_ROWS, 1000);
+    kith_time now_us = T0;
+
+    (void)state;
+    assert_int_equal(decide(&p, T0), PACING_WAIT);
+    assert_true(pacing_deadline(&p) == T0 + PACING_SURGE_LASTS);
+    pacing_suspend(&p);
+    assert_true(pacing_deadline(&p) == KITH_NEVER);
+    for (; now_us < T0 + 2 * PACING_MAX && decide(&p, now_us) == PACING_WAIT; now_us += KITH_MS)
+        pacing_add(&p, others, 1000, now_us);
+    assert_true(now_us == T0 + PACING_MAX);
+}
+
+static void a_backlog_prolongs_a_surge_but_starts_none(void **state)
+{
+    struct pacing p = after(others, PACING_SURGE_ROWS, 1000);
+
+    (void)state;
+    pacing_prolong(&p, T0 + KITH_SEC);
+    assert_int_equal(decide(&p, T0 + PACING_SURGE_LASTS), PACING_WAIT);
+    pacing_prolong(&p, T0 + KITH_SEC + PACING_SURGE_LASTS);
+    assert_int_equal(decide(&p, T0 + KITH_SEC + PACING_SURGE_LASTS), PACING_PUSH_AND_STORE);
+}
+
+static void rows_of_others_do_not_delay_the_first_own_row(void **state)
+{
+    struct pacing p = {0};
+
+    (void)state;
+    for (unsigned i = 0; i <= PACING_SURGE_ROWS; i++)
+        pacing_add(&p, others, MEMBERS, T0);
+    assert_int_equal(decide(&p, T0), PACING_PUSH_AND_STORE);
+    assert_int_equal(pacing_decide(&p, /* unstored= */ false, T0 + 1), PACING_WAIT);
+    assert_true(pacing_deadline(&p) == KITH_NEVER);
+    assert_int_equal(decide(&p, T0 + 2), PACING_WAIT);
+    assert_true(pacing_deadline(&p) == T0 + INTERVAL);
+    pacing_add(&p, own, MEMBERS, T0 + 3);
+    assert_int_equal(decide(&p, T0 + 3), PACING_PUSH_AND_STORE);
+}
+
+static void an_urgent_row_ends_one_wait(void **state)
+{
+    static const struct paced_row urgent[] = {{.own = true}, {.moved_member = true}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof urgent / sizeof *urgent; i++) {
+        struct pacing p = in_a_surge();
+
+        pacing_add(&p, urgent[i], MEMBERS, T0 + 1);
+        pacing_add(&p, own, MEMBERS, T0 + 1);
+        assert_int_equal(decide(&p, T0 + 1), PACING_PUSH_AND_STORE);
+        pacing_add(&p, own, MEMBERS, T0 + 2);
+        assert_int_equal(decide(&p, T0 + 2), PACING_WAIT);
+    }
+}
+
+static enum pacing_action decide_with(struct pacing *p, enum effect_kind kind, uint64_t wait)
+{
+    struct effect effect = {.kind = kind, .wait = wait};
+
+    pacing_see_effects(p, &(struct effects){.items = &effect, .count = 1}, /* token= */ 7);
+    return decide(p, T0 + 1);
+}
+
+static void no_effect_waits_for_the_interval(void **state)
+{
+    struct pacing p = in_a_surge();
+
+    (void)state;
+    assert_int_equal(decide_with(&p, EFFECT_REPLY, 6), PACING_WAIT); /* its batch has left */
+    assert_int_equal(decide_with(&p, EFFECT_START, 7), PACING_STORE);
+    assert_int_equal(pacing_decide(&p, /* unstored= */ false, T0 + 1), PACING_WAIT);
+    assert_true(pacing_deadline(&p) == T0 + INTERVAL); /* the stored row is still to be sent */
+    assert_int_equal(decide_with(&p, EFFECT_REPLY, 7), PACING_PUSH_AND_STORE);
+}
+
+static bool is_routine(struct instance_row instance)
+{
+    struct buf value = {0};
+
+    instance.service.b[0] = 1;
+    instance_row_encode(&value, &instance);
+    bool routine =
+        pacing_is_routine(&(struct row){.table = TABLE_ID_INSTANCE, .value = buf_bytes(&value)});
+
+    buf_deinit(&value);
+    return routine;
+}
+
+static void only_placements_and_first_starts_are_routine(void **state)
+{
+    const enum instance_state running = INSTANCE_STATE_RUNNING;
+
+    (void)state;
+    for (enum instance_state s = INSTANCE_STATE_PENDING; s <= INSTANCE_STATE_REFUSED; s++)
+        assert_int_equal(is_routine((struct instance_row){.state = s}), s <= running);
+    assert_false(is_routine((struct instance_row){.state = INSTANCE_STATE_PENDING, .ends = 1}));
+    assert_false(is_routine((struct instance_row){.state = running, .restarts = 1}));
+    assert_false(is_routine((struct instance_row){.state = running, .yields = true}));
+    assert_false(is_routine((struct instance_row){.state = running, .given_up = true}));
+    assert_false(is_routine((struct instance_row){.state = running, .unreached = {{1}}}));
+    for (enum table_id table = 0; table < TABLE_COUNT; table++) {
+        struct row row = {.table = table, .value = bytes_str("?")};
+
+        assert_int_equal(pacing_is_routine(&row), table == TABLE_ID_PLACEMENT);
+        row.flags = ROW_TOMBSTONE;
+        assert_false(pacing_is_routine(&row));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(own_rows_wait_for_the_interval),
+        cmocka_unit_test(nothing_waits_without_a_surge),
+        cmocka_unit_test(the_wait_ends_with_the_surge_or_at_the_limit),
+        cmocka_unit_test(a_backlog_prolongs_a_surge_but_starts_none),
+        cmocka_unit_test(rows_of_others_do_not_delay_the_first_own_row),
+        cmocka_unit_test(an_urgent_row_ends_one_wait),
+        cmocka_unit_test(no_effect_waits_for_the_interval),
+        cmocka_unit_test(only_placements_and_first_starts_are_routine),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
