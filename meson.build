@@ -129,6 +129,8 @@ programs = {}
 if fs.exists('src/cmd/meson.build')
     subdir('src/cmd')
 endif
+# Sanitizers add a pointer for each check. Relocating them is a fifth of a short run, and the tests make thousands.
+program_link_args = get_option('b_sanitize') == 'none' ? [] : ['-no-pie']
 installed = [] # scripts/package builds these, and nothing else
 foreach name, parts : programs
     exe = executable(
@@ -137,6 +139,7 @@ foreach name, parts : programs
         include_directories: kith_inc,
         implicit_include_directories: false,
         c_args: system_args,
+        link_args: program_link_args,
         dependencies: parts['deps'],
         override_options: parts.get('options', []),
         install: 'install' in parts,
