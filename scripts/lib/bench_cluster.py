@@ -1,10 +1,9 @@
-"""`scripts/bench cluster`: many real daemons with keys, each in a network namespace of its own.
+"""`scripts/bench cluster`: many real daemons with keys, each in network and PID namespaces of its own.
 
 All hosts share this machine's CPUs, so a time here is mostly the sum of the work of all daemons. The CPU time is
 therefore reported beside it.
 """
 import argparse
-import collections
 import contextlib
 import os
 import re
@@ -26,45 +25,52 @@ INSTANCES_PER_SERVICE = 10
 DEPLOY_HOSTS, DEPLOY_MUST_S = 120, 10
 LOSS_HOSTS, LOSS_IDLE_S, LOSS_MUST_S = 250, 600, 15
 JOINING_AT_ONCE = 10
+SPARE_CPU = 0.15
 SETTLE_S = 10  # after the start, so that joins do not count as work of a deploy or of an idle daemon
 POLL_S = 0.2
 TIMEOUT_S = 600
 DEATH = re.compile(r"Z \w+ +\S+ is dead$", re.M)
 
 
+class OwnProcesses(Host):
+    """A host with a PID namespace too. Otherwise each daemon would search the processes of all hosts for its own."""
+
+    def command(self, *flags: str) -> list[str]:
+        # The shell is process 1, because kithd behaves differently in that role.
+        return ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", '"$@"; exit', "sh", *super().command(*flags)]
+
+    @property
+    def daemon_pid(self) -> int:
+        """The grandchild of unshare."""
+        pid = int(self.pid)
+        for _ in range(2):
+            with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
+                pid = int(file.read().split()[0])
+        return pid
+
+
 class LargeCluster(Cluster):
     def __init__(self, hosts: Namespaces) -> None:
         super().__init__(hosts.count, net=hosts.net)
         self.hosts = hosts
-        self.peers = [Host(self, number) for number in range(1, hosts.count + 1)]
+        self.peers = [OwnProcesses(self, number) for number in range(1, hosts.count + 1)]
 
-    def processes(self, peers: list[Any]) -> list[int]:
-        """The daemons and their kith-run processes, from one pass over /proc."""
-        by_directory = collections.defaultdict(list)
-        pattern = re.compile(re.escape(self.folder.encode()) + rb"/h\d+(?=/run)")
-        for pid in filter(str.isdigit, os.listdir("/proc")):
-            with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as file:
-                line = file.read()
-                if b"kith-run" in line.split(b"\0")[0] and (found := pattern.search(line)):
-                    by_directory[found[0].decode()].append(int(pid))
-        return [pid for peer in peers for pid in [peer.pid, *by_directory[peer.data]] if pid]
-
-    def kill(self, peers: list[Any], pids: list[int]) -> None:
-        for pid in pids:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
+    def power_off(self, peers: list[Any]) -> None:
+        """Their addresses stop responding, and their processes end with their PID namespaces."""
+        self.hosts.nft("".join(f"add element bridge bench cut {{ p{peer.number} }}\n" for peer in peers))
+        for peer in peers:
+            peer.signal(signal.SIGKILL)
         for peer in peers:
             peer.kill()
 
     def stop_hard(self) -> None:
-        self.kill(self.peers, [peer.pid for peer in self.running()])  # first, or they would replace the instances
-        self.kill([], self.processes(self.peers))
+        self.power_off(self.peers)
 
     def show_logs(self, lines: int = 3) -> None:
         super().show_logs(lines)
 
     def cpu_seconds(self) -> float:
-        return float(sum(procfs.cpu_seconds(peer.pid) for peer in self.running()))
+        return float(sum(procfs.cpu_seconds(peer.daemon_pid) for peer in self.running()))
 
     def deaths(self, peers: list[Any]) -> list[str]:
         """The log lines in which these hosts call another one dead."""
@@ -88,14 +94,33 @@ def alive(peer: Peer) -> int:
     return sum(member["state"] == "alive" for member in peer.ask("members"))
 
 
+def wait_for_spare_cpu() -> None:
+    """A host that joins needs more than its share of this machine's CPUs, so the previous ones have to be done."""
+    def ticks() -> tuple[int, int]:
+        with open("/proc/stat", encoding="ascii") as file:
+            fields = [int(field) for field in file.readline().split()[1:9]]
+        return fields[3], sum(fields)
+
+    def has_spare() -> bool:
+        idle_before, all_before = ticks()
+        time.sleep(1)
+        idle_after, all_after = ticks()
+        return idle_after - idle_before >= SPARE_CPU * (all_after - all_before)
+
+    wait("this machine to have CPU time to spare", has_spare, TIMEOUT_S)
+
+
 @contextlib.contextmanager
 def started(count: int) -> Iterator[LargeCluster]:
     with Namespaces(count) as hosts, LargeCluster(hosts) as cluster:
         pin_neighbours(hosts)
+        for peer in cluster.peers:
+            cluster.token(peer.number)
         for first in range(0, count, JOINING_AT_ONCE):
             for peer in cluster.peers[first:first + JOINING_AT_ONCE]:
                 peer.start()
             wait("the new hosts to join", lambda: alive(cluster.peers[0]) == len(cluster.running()), TIMEOUT_S, POLL_S)
+            wait_for_spare_cpu()
         for peer in cluster.peers:
             wait(f"{peer.name} to see all hosts", lambda: alive(peer) == count, TIMEOUT_S, POLL_S)
         time.sleep(SETTLE_S)
@@ -122,21 +147,23 @@ def deploy(rows: Rows, options: argparse.Namespace) -> None:
     case, instances = f"{count} hosts", count * INSTANCES_PER_HOST
     for _ in range(options.rounds or 3):
         with started(count) as cluster:
+            at_start = len(cluster.deaths(cluster.peers))
             begin, cpu_seconds = time.monotonic(), cluster.cpu_seconds()
             apply_services(cluster, instances)
             wait_healthy_everywhere(cluster, instances)
             rows.add(case, f"{instances} instances healthy everywhere", "s", time.monotonic() - begin, DEPLOY_MUST_S)
             rows.add(case, "CPU time of all daemons for that", "s", cluster.cpu_seconds() - cpu_seconds)
-            rows.add(case, "false deaths meanwhile", "n", len(cluster.deaths(cluster.peers)), 0)
+            rows.add(case, "logged false deaths, during the joins", "n", at_start, 0)
+            rows.add(case, "logged false deaths, during the deploy", "n", len(cluster.deaths(cluster.peers)) - at_start, 0)
 
 
 def idle(rows: Rows, case: str, cluster: LargeCluster, seconds: float) -> None:
-    before = [(procfs.cpu_seconds(peer.pid), procfs.sent_bytes(peer.pid)) for peer in cluster.peers]
+    before = [(procfs.cpu_seconds(peer.daemon_pid), procfs.sent_bytes(peer.daemon_pid)) for peer in cluster.peers]
     time.sleep(seconds)
     for peer, (cpu_seconds, sent) in zip(cluster.peers, before):
-        rows.add(case, "idle CPU of a daemon", "%", 100 * (procfs.cpu_seconds(peer.pid) - cpu_seconds) / seconds)
-        rows.add(case, "idle traffic sent by a host", "kB/s", (procfs.sent_bytes(peer.pid) - sent) / seconds / 1000)
-        rows.add(case, "private memory of a daemon", "MiB", procfs.memory_mib(peer.pid, "Anonymous"))
+        rows.add(case, "idle CPU of a daemon", "%", 100 * (procfs.cpu_seconds(peer.daemon_pid) - cpu_seconds) / seconds)
+        rows.add(case, "idle traffic sent by a host", "kB/s", (procfs.sent_bytes(peer.daemon_pid) - sent) / seconds / 1000)
+        rows.add(case, "private memory of a daemon", "MiB", procfs.memory_mib(peer.daemon_pid, "Anonymous"))
     rows.add(case, f"false deaths, start and {seconds:g} s idle", "n", len(cluster.deaths(cluster.peers)), 0)
 
 
@@ -149,9 +176,9 @@ def loss(rows: Rows, options: argparse.Namespace) -> None:
         time.sleep(SETTLE_S)
         idle(rows, case, cluster, options.idle_seconds or LOSS_IDLE_S)
         victims = cluster.peers[4::10]
-        names, pids = {peer.name for peer in victims}, cluster.processes(victims)
+        names = {peer.name for peer in victims}
         begin = time.monotonic()
-        cluster.kill(victims, pids)
+        cluster.power_off(victims)
         for peer in cluster.running():
             wait(f"{peer.name} to know of the deaths", lambda: alive(peer) <= count - len(victims), TIMEOUT_S, POLL_S)
         rows.add(case, "a tenth killed: known everywhere", "s", time.monotonic() - begin)

@@ -20,6 +20,7 @@ from sides import Kith, Serf
 SIZES = (3, 10, 20, 30, 60)
 START_S = 120   # the longest that anything may take: far beyond what is measured
 NOTICE_S = 120
+EVENT_S = 10
 QUIET_S = 6     # after a start, before idling counts or somebody dies: first exchanges are over on both sides, and
                 # kithd, which tells of deaths that follow each other within 4 s as one change, tells of each for itself
 IDLE_S = 30
@@ -34,7 +35,7 @@ FLOOD_S = 5
 FLOOD_DELAY_S = 0.05
 
 # At most this ratio kith / serf, by row; at N = 30 or at any N but 20.
-MUST_30 = {"start": 0.6, "event": 0.05, "cpu": 1.0, "pss": 1.0}
+MUST_30 = {"start": 0.5, "event": 0.05, "cpu": 1.0, "pss": 0.9, "kill": 0.07}
 MUST_ANY = {"kill": 0.2, "silent": 0.4}
 # Twenty are measured for what kithd promises by itself: at most so many seconds.
 ALONE = 20
@@ -45,7 +46,7 @@ def must(row, count):
     """(at most; None: it is only shown, whether that is said of kith's own figure)"""
     if count == ALONE:
         return MUST_ALONE.get(row), True
-    return MUST_ANY.get(row, MUST_30.get(row) if count == 30 else None), False
+    return ({**MUST_ANY, **MUST_30} if count == 30 else MUST_ANY).get(row), False
 
 
 class Bench:
@@ -142,9 +143,16 @@ class Bench:
             name = "e%d" % round_number
             since = time.time()
             command = side.publish(2 + round_number % (self.count - 1), name)
-            times = side.known_by_all("event", name, since, set(side.numbers), NOTICE_S)
             if command.wait() != 0:
                 raise Failed("%s could not send an event" % side.title)
+            try:
+                times = side.known_by_all("event", name, since, set(side.numbers), EVENT_S)
+            except Failed:
+                if side.title == "kith":
+                    raise
+                # Serf's gossip now and then misses a member, which gets the event with a full exchange, if at all.
+                self.show("events of serf that missed a member, not timed", "n", 1)
+                continue
             self.add(side, "event", "user event of 200 B to last peer", "s", max(times) - since)
             self.add(side, "event", "... to its daemon, as serf logs it", "s", side.last_daemon(name, max(times)) - since)
         side.end_followers()
