@@ -86,7 +86,7 @@ microhttpd = dependency('libmicrohttpd')
 gnutls = dependency('gnutls')
 wslay = meson.get_compiler('c').find_library('wslay', has_headers: 'wslay/wslay.h') # Debian's has no pkg-config file
 md = dependency('libmd') # SHA-1, which WebSocket's handshake is by
-ldns = dependency('ldns')
+ldns = dependency('ldns') # only for tests, which read DNS answers with it
 libdw = dependency('libdw')
 cmocka = dependency('cmocka')
 foreach header : ['uthash.h', 'bsd/sys/tree.h']

@@ -20,7 +20,7 @@ LIBRARIES = {
     "diagnose": {"jansson"}, "admin": {"jansson"},
     "daemon": {"sodium", "czmq", "zmq", "gnutls"}, "client": {"zmq"}, "profiler": {"elfutils", "elf", "link", "jansson"},
     "http": {"czmq", "zmq", "microhttpd", "gnutls", "wslay", "sha1", "jansson"},
-    "api/dns": {"czmq", "zmq", "ldns"}, "image": {"curl", "jansson", "sodium", "zstd"},
+    "api/dns": {"czmq", "zmq"}, "image": {"curl", "jansson", "sodium", "zstd"},
     "backup": {"jansson", "sodium"}, "remote": {"jansson"}, "api/consul": {"jansson"}, "api/v1": {"jansson"},
     "deploy": {"sodium"},
     "bus": {"gnutls", "jansson", "sodium"}, "earn/daemon": {"jansson", "sodium"},

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define ENDPOINTS 40
+#define TEXT_MAX  512u
 
 int LLVMFuzzerInitialize(int *argc, char ***argv);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -125,6 +126,19 @@ static void answer_name(const uint8_t *data, size_t size, bool tcp)
     answer(query, at + 22, tcp);
 }
 
+/* The bytes as the host name of a registration. */
+static void write_name(const uint8_t *data, size_t size)
+{
+    char *text = bytes_to_str(bytes_of(data, size));
+    uint8_t name[DNS_NAME_MAX];
+    size_t len = name_from_text(name, text), at = 0;
+
+    while (at < len && name[at] != 0)
+        at += 1u + name[at];
+    assert(len == 0 || at == len - 1);
+    mem_free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0)
@@ -138,5 +152,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     else
         answer(data + 1, size - 1, tcp);
     responder_end(responder);
+    write_name(data, size < TEXT_MAX ? size : TEXT_MAX);
     return 0;
 }

@@ -3,12 +3,15 @@
 #include "base/buf.h"
 #include "base/mem.h"
 
-#include <ldns/ldns.h>
+#include <netinet/in.h>
 #include <string.h>
 
-#define OWNER       2 /* bytes of the pointer that stands for a record's owner */
 #define OWNER_ASKED (0xc000 | DNS_HEADER)
+#define TYPE_AT     2
+#define CLASS_AT    4
 #define TTL_AT      6
+#define LENGTH_AT   10
+#define CLASS_IN    1
 #define FIXED       12 /* bytes of a record before its data */
 #define SRV_TARGET  (FIXED + 6)
 #define POINTER_MAX 0x3fff /* of an offset that a pointer can hold */
@@ -19,6 +22,18 @@
 #define STRING_MAX  255
 #define SEEN_MIN    16
 #define HASH_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+
+static inline void put16(uint8_t *p, unsigned value)
+{
+    p[0] = (uint8_t)(value >> 8);
+    p[1] = (uint8_t)value;
+}
+
+static inline void put32(uint8_t *p, uint32_t value)
+{
+    put16(p, value >> 16);
+    put16(p + 2, value & 0xffff);
+}
 
 /* ---- making them ---- */
 
@@ -32,8 +47,6 @@ struct answers_draft {
     uint32_t *seen;    /* by hash: 1 and where the record of an address begins */
     uint32_t *seen_no; /* and which it is */
     uint32_t seen_n, seen_cap;
-    ldns_buffer *wire;
-    ldns_rdf *root;
 };
 
 struct answers_draft *answers_begin(uint32_t ttl_s)
@@ -41,8 +54,6 @@ struct answers_draft *answers_begin(uint32_t ttl_s)
     struct answers_draft *d = mem_alloc(sizeof(*d));
 
     d->ttl_s = ttl_s;
-    d->wire = ldns_buffer_new(DNS_UDP_PLAIN);
-    d->root = ldns_dname_new_frm_str(".");
     return d;
 }
 
@@ -53,8 +64,6 @@ void answers_set_ttl(struct answers_draft *d, uint32_t ttl_s)
 
 static void free_draft(struct answers_draft *d)
 {
-    ldns_buffer_free(d->wire);
-    ldns_rdf_deep_free(d->root);
     buf_deinit(&d->bytes);
     mem_free(d->records);
     mem_free(d->addresses);
@@ -89,67 +98,49 @@ struct answers *answers_end(struct answers_draft *d, bool ordered)
     return a;
 }
 
-/* The record's bytes, behind what is there, with a pointer for its owner; frees it. Their number; 0: it cannot be
- * written, or no message could hold it as well. */
-static uint16_t write_record(struct answers_draft *d, ldns_rr *rr)
+/* Appends the part of a record before its data (RFC 1035, 4.1.3). Returns where it begins. */
+static size_t begin_record(struct answers_draft *d, uint16_t type)
 {
-    static const uint8_t owner[OWNER] = {OWNER_ASKED >> 8, OWNER_ASKED & 0xff};
-    uint16_t len = 0;
+    uint8_t fixed[FIXED] = {0};
+    size_t at = d->bytes.len;
 
-    if (!rr || !d->wire || !d->root) {
-        ldns_rr_free(rr);
+    put16(fixed, OWNER_ASKED);
+    put16(fixed + TYPE_AT, type);
+    put16(fixed + CLASS_AT, CLASS_IN);
+    put32(fixed + TTL_AT, d->ttl_s);
+    buf_append(&d->bytes, fixed, sizeof fixed);
+    return at;
+}
+
+/* Returns its length. 0: no message could hold it as well, so it was removed. */
+static uint16_t end_record(struct answers_draft *d, size_t at)
+{
+    size_t len = d->bytes.len - at;
+
+    if (d->whole + len > DNS_MESSAGE) {
+        d->bytes.len = at;
         return 0;
     }
-    ldns_buffer_clear(d->wire);
-    if (ldns_rr2buffer_wire(d->wire, rr, LDNS_SECTION_ANSWER) == LDNS_STATUS_OK) {
-        /* The root, which is its owner for ldns, is one byte. */
-        size_t bytes = ldns_buffer_position(d->wire) - 1 + OWNER;
-
-        if (d->whole + bytes <= DNS_MESSAGE) {
-            len = (uint16_t)bytes;
-            buf_append(&d->bytes, owner, OWNER);
-            buf_append(&d->bytes, ldns_buffer_at(d->wire, 1), bytes - OWNER);
-            d->whole += len;
-        }
-    }
-    ldns_rr_free(rr);
-    return len;
+    put16(d->bytes.data + at + LENGTH_AT, (unsigned)(len - FIXED));
+    d->whole += (uint32_t)len;
+    return (uint16_t)len;
 }
 
-static ldns_rr *new_record(struct answers_draft *d, uint16_t type)
+static void push_name(struct answers_draft *d, struct bytes name)
 {
-    ldns_rr *rr = ldns_rr_new();
-
-    if (!rr)
-        return NULL;
-    ldns_rr_set_owner(rr, ldns_rdf_clone(d->root));
-    ldns_rr_set_type(rr, (ldns_rr_type)type);
-    ldns_rr_set_class(rr, LDNS_RR_CLASS_IN);
-    ldns_rr_set_ttl(rr, d->ttl_s);
-    return rr;
+    buf_append(&d->bytes, name.data, name.len);
 }
 
-static void push_data(ldns_rr *rr, ldns_rdf_type type, const void *data, size_t len)
+static void push_16(struct answers_draft *d, uint16_t value)
 {
-    if (rr)
-        (void)ldns_rr_push_rdf(rr, ldns_rdf_new_frm_data(type, len, data));
+    buf_byte(&d->bytes, (uint8_t)(value >> 8));
+    buf_byte(&d->bytes, (uint8_t)value);
 }
 
-static void push_name(ldns_rr *rr, struct bytes name)
+static void push_32(struct answers_draft *d, uint32_t value)
 {
-    push_data(rr, LDNS_RDF_TYPE_DNAME, name.data, name.len);
-}
-
-static void push_16(ldns_rr *rr, uint16_t value)
-{
-    if (rr)
-        (void)ldns_rr_push_rdf(rr, ldns_native2rdf_int16(LDNS_RDF_TYPE_INT16, value));
-}
-
-static void push_32(ldns_rr *rr, uint32_t value)
-{
-    if (rr)
-        (void)ldns_rr_push_rdf(rr, ldns_native2rdf_int32(LDNS_RDF_TYPE_INT32, value));
+    push_16(d, (uint16_t)(value >> 16));
+    push_16(d, (uint16_t)value);
 }
 
 /* Adds what was written last, of `len` bytes. */
@@ -236,11 +227,10 @@ static bool is_new(struct answers_draft *d, uint16_t len, uint32_t no, uint32_t 
 static uint16_t write_address(struct answers_draft *d, int family, const void *addr)
 {
     bool six = family == AF_INET6;
-    ldns_rr *rr = new_record(d, six ? DNS_AAAA : DNS_A);
+    size_t at = begin_record(d, six ? DNS_AAAA : DNS_A);
 
-    push_data(rr, six ? LDNS_RDF_TYPE_AAAA : LDNS_RDF_TYPE_A, addr,
-              six ? sizeof(struct in6_addr) : sizeof(struct in_addr));
-    return write_record(d, rr);
+    buf_append(&d->bytes, addr, six ? sizeof(struct in6_addr) : sizeof(struct in_addr));
+    return end_record(d, at);
 }
 
 bool answers_add_address(struct answers_draft *d, int family, const void *addr)
@@ -275,21 +265,21 @@ bool answers_add_srv(struct answers_draft *d, uint16_t priority, uint16_t weight
                      struct bytes name, int family, const void *addr)
 {
     uint32_t address = target_address(d, family, addr);
-    ldns_rr *rr = new_record(d, DNS_SRV);
+    size_t at = begin_record(d, DNS_SRV);
 
-    push_16(rr, priority);
-    push_16(rr, weight);
-    push_16(rr, port);
-    push_name(rr, name);
-    return add_record(d, write_record(d, rr), SRV_TARGET, address);
+    push_16(d, priority);
+    push_16(d, weight);
+    push_16(d, port);
+    push_name(d, name);
+    return add_record(d, end_record(d, at), SRV_TARGET, address);
 }
 
 bool answers_add_name(struct answers_draft *d, uint16_t type, struct bytes name)
 {
-    ldns_rr *rr = new_record(d, type);
+    size_t at = begin_record(d, type);
 
-    push_name(rr, name);
-    return add_record(d, write_record(d, rr), 0, ANSWERS_NO_ADDRESS);
+    push_name(d, name);
+    return add_record(d, end_record(d, at), 0, ANSWERS_NO_ADDRESS);
 }
 
 bool answers_add_soa(struct answers_draft *d, struct bytes server, struct bytes mail,
@@ -297,46 +287,44 @@ bool answers_add_soa(struct answers_draft *d, struct bytes server, struct bytes 
 {
     static const uint32_t refresh_s = 3600, retry_s = 600,
                           expire_s = 86400; /* nobody transfers it */
-    ldns_rr *rr = new_record(d, DNS_SOA);
+    size_t at = begin_record(d, DNS_SOA);
 
-    push_name(rr, server);
-    push_name(rr, mail);
-    push_32(rr, serial);
-    push_32(rr, refresh_s);
-    push_32(rr, retry_s);
-    push_32(rr, expire_s);
-    push_32(rr, negative_ttl_s);
-    return add_record(d, write_record(d, rr), 0, ANSWERS_NO_ADDRESS);
+    push_name(d, server);
+    push_name(d, mail);
+    push_32(d, serial);
+    push_32(d, refresh_s);
+    push_32(d, retry_s);
+    push_32(d, expire_s);
+    push_32(d, negative_ttl_s);
+    return add_record(d, end_record(d, at), 0, ANSWERS_NO_ADDRESS);
 }
 
-static void push_string(ldns_rr *rr, struct bytes text)
+static void push_string(struct answers_draft *d, struct bytes text)
 {
-    uint8_t string[1 + STRING_MAX];
+    size_t len = text.len < STRING_MAX ? text.len : STRING_MAX;
 
-    string[0] = (uint8_t)(text.len < STRING_MAX ? text.len : STRING_MAX);
-    if (string[0])
-        memcpy(string + 1, text.data, string[0]);
-    push_data(rr, LDNS_RDF_TYPE_STR, string, 1u + string[0]);
+    buf_byte(&d->bytes, (uint8_t)len);
+    buf_append(&d->bytes, text.data, len);
 }
 
 bool answers_add_texts(struct answers_draft *d, const struct bytes *texts, size_t n)
 {
-    ldns_rr *rr = new_record(d, DNS_TXT);
+    size_t at = begin_record(d, DNS_TXT);
 
     if (n == 0)
-        push_string(rr, (struct bytes){0}); /* there has to be one */
+        push_string(d, (struct bytes){0}); /* there has to be one */
     for (size_t i = 0; i < n; i++)
-        push_string(rr, texts[i]);
-    return add_record(d, write_record(d, rr), 0, ANSWERS_NO_ADDRESS);
+        push_string(d, texts[i]);
+    return add_record(d, end_record(d, at), 0, ANSWERS_NO_ADDRESS);
 }
 
 bool answers_add_hinfo(struct answers_draft *d)
 {
-    ldns_rr *rr = new_record(d, DNS_HINFO);
+    size_t at = begin_record(d, DNS_HINFO);
 
-    push_string(rr, bytes_str("RFC8482"));
-    push_string(rr, (struct bytes){0});
-    return add_record(d, write_record(d, rr), 0, ANSWERS_NO_ADDRESS);
+    push_string(d, bytes_str("RFC8482"));
+    push_string(d, (struct bytes){0});
+    return add_record(d, end_record(d, at), 0, ANSWERS_NO_ADDRESS);
 }
 
 /* ---- messages ---- */
@@ -347,18 +335,6 @@ struct writing {
     bool shorten;     /* TTLs */
     uint32_t ttl_max_s;
 };
-
-static inline void put16(uint8_t *p, unsigned value)
-{
-    p[0] = (uint8_t)(value >> 8);
-    p[1] = (uint8_t)value;
-}
-
-static inline void put32(uint8_t *p, uint32_t value)
-{
-    put16(p, value >> 16);
-    put16(p + 2, value & 0xffff);
-}
 
 static inline uint32_t get32(const uint8_t *p)
 {

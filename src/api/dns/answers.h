@@ -1,7 +1,7 @@
 #ifndef KITH_DNS_ANSWERS_H
 #define KITH_DNS_ANSWERS_H
 /*
- * The answers for one name and type in wire format, and the messages built from them. ldns builds the records once
+ * The answers for one name and type in wire format, and the messages built from them. The records are built once
  * after a change. They are then copied into each message in a different order, as many as fit. Pure.
  *
  * A record's owner is the question's name, so it begins with a pointer to that name and is position-independent. The

@@ -3,7 +3,6 @@
 #include "base/ascii.h"
 
 #include <ctype.h>
-#include <ldns/ldns.h>
 #include <string.h>
 
 #define BELOW_MAX    (4 + 2 * (DNS_LABEL_MAX + 1)) /* of a name in a domain, about: TAG.NAME.service */
@@ -34,19 +33,45 @@ static bool has_good_labels(const char *text)
     return true;
 }
 
+size_t name_put_labels(uint8_t *out, const char *text, size_t len)
+{
+    for (size_t from = 0; from <= len;) {
+        const char *dot = memchr(text + from, '.', len - from);
+        size_t label = (dot ? (size_t)(dot - text) : len) - from;
+
+        if (label == 0 || label > DNS_LABEL_MAX)
+            return 0;
+        out[from] = (uint8_t)label;
+        memcpy(out + from + 1, text + from, label);
+        from += label + 1;
+    }
+    return len + 1;
+}
+
+size_t name_from_text(uint8_t out[DNS_NAME_MAX], const char *text)
+{
+    size_t len = strlen(text);
+
+    len -= len > 0 && text[len - 1] == '.';
+    /* A backslash begins an escape in a zone file, and is in no host name. */
+    if (len + 2 > DNS_NAME_MAX || strchr(text, '\\') || !name_put_labels(out, text, len))
+        return 0;
+    out[len + 1] = 0;
+    return len + 2;
+}
+
 int domain_read(struct domain *ret, const char *text)
 {
-    ldns_rdf *name = has_good_labels(text) ? ldns_dname_new_frm_str(text) : NULL;
-    int bad = !name || ldns_rdf_size(name) <= 1 || ldns_rdf_size(name) > DNS_NAME_MAX - BELOW_MAX;
+    uint8_t name[DNS_NAME_MAX];
+    size_t len = has_good_labels(text) ? name_from_text(name, text) : 0;
 
     *ret = (struct domain){0};
-    if (!bad) {
-        ldns_dname2canonical(name);
-        ret->len = (uint8_t)ldns_rdf_size(name);
-        memcpy(ret->name, ldns_rdf_data(name), ret->len);
-    }
-    ldns_rdf_deep_free(name);
-    return bad;
+    if (len == 0 || len > DNS_NAME_MAX - BELOW_MAX)
+        return 1;
+    ret->len = (uint8_t)len;
+    for (size_t i = 0; i < len; i++) /* no length of a label is a letter */
+        ret->name[i] = (uint8_t)tolower(name[i]);
+    return 0;
 }
 
 /* The name ends with this one, at a label; how many labels are before, or -1. */

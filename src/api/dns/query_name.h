@@ -32,6 +32,12 @@ struct domain { /* as in messages, in lower case */
     const char *datacenter; /* borrowed; NULL: none */
 };
 
+/* Writes the labels of "a.b" in wire format, without the root. `out` has room for len + 1 bytes, which is what it
+ * returns. 0: a label is empty or too long. */
+size_t name_put_labels(uint8_t *out, const char *text, size_t len);
+/* A whole name, with or without its final dot. Returns its length. 0: it is no name, or the root. */
+size_t name_from_text(uint8_t out[DNS_NAME_MAX], const char *text);
+
 /* "kith" or "svc.example.com.", in whatever case. Not 0: it is no name, or leaves no room below it. */
 int domain_read(struct domain *ret, const char *text);
 

@@ -6,8 +6,7 @@
  *
  * A question's name is the first in its message, so a compression pointer in it could only point into the header or to
  * itself, and is rejected. Of the records after the question (TSIG, cookies) only OPT is read. The others are skipped
- * without following their names, so the cost of a message is linear in its length. ldns follows up to 65,535 pointers
- * for a name, so it never gets untrusted input.
+ * without following their names, so the cost of a message is linear in its length.
  */
 #include <stdbool.h>
 #include <stddef.h>

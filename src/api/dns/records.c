@@ -4,7 +4,6 @@
 #include "wire/effect.h"
 
 #include <arpa/inet.h>
-#include <ldns/ldns.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,21 +16,14 @@
 bool records_name_in(struct records_name *ret, const struct domain *domain, const char *text,
                      size_t len, const char *folder)
 {
-    size_t folder_len = folder ? strlen(folder) : 0, at = 0;
+    size_t folder_len = folder ? strlen(folder) : 0;
 
     if (len == 0 || len + folder_len + 2 + domain->len > DNS_NAME_MAX)
         return false;
-    for (size_t from = 0; from <= len;) {
-        const char *dot = memchr(text + from, '.', len - from);
-        size_t label = (dot ? (size_t)(dot - text) : len) - from;
+    size_t at = name_put_labels(ret->bytes, text, len);
 
-        if (label == 0 || label > DNS_LABEL_MAX)
-            return false;
-        ret->bytes[at++] = (uint8_t)label;
-        memcpy(ret->bytes + at, text + from, label);
-        at += label;
-        from += label + 1;
-    }
+    if (at == 0)
+        return false;
     if (folder) {
         ret->bytes[at++] = (uint8_t)folder_len;
         memcpy(ret->bytes + at, folder, folder_len);
@@ -68,15 +60,8 @@ static bool address_name(struct records_name *ret, const struct domain *domain, 
 
 bool records_text_name(struct records_name *ret, const char *text)
 {
-    ldns_rdf *name = ldns_dname_new_frm_str(text);
-    bool good = name && ldns_rdf_size(name) > 1 && ldns_rdf_size(name) <= DNS_NAME_MAX;
-
-    if (good) {
-        ret->len = ldns_rdf_size(name);
-        memcpy(ret->bytes, ldns_rdf_data(name), ret->len);
-    }
-    ldns_rdf_deep_free(name);
-    return good;
+    ret->len = name_from_text(ret->bytes, text);
+    return ret->len > 0;
 }
 
 static uint16_t priority_of(bool near, uint32_t distance_us)

@@ -1,6 +1,6 @@
 #ifndef KITH_TEST_DNS_ASK_H
 #define KITH_TEST_DNS_ASK_H
-/* Queries as clients send them, and answers as clients read them (by ldns, which src/api/dns reads nothing with). */
+/* Queries as clients send them, and answers as clients read them (by ldns, which src/api/dns does not use). */
 #include "api/dns/question.h"
 
 #include <ldns/ldns.h>

@@ -6,4 +6,5 @@ unit_modules = [
     'rate',
     'respond',
 ]
+unit_deps = [ldns]
 unit_sources = files('ask.c')

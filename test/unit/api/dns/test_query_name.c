@@ -1,6 +1,7 @@
 #include "api/dns/query_name.h"
 
 #include "ask.h"
+#include "base/rng.h"
 #include "test.h"
 
 #include <arpa/inet.h>
@@ -161,6 +162,44 @@ static int start(void **state)
     return 0;
 }
 
+static void random_name(char text[400], struct rng *rng)
+{
+    static const unsigned lengths[] = {0, 1, 1, 2, 7, 59, 60, 61, 62, 63, 63, 63, 64};
+    size_t len = 0;
+
+    for (uint64_t labels = 1 + rng_below(rng, 5); labels > 0; labels--) {
+        for (unsigned n = lengths[rng_below(rng, sizeof lengths / sizeof *lengths)]; n > 0; n--)
+            text[len++] = "aZ9-_ *"[rng_below(rng, 7)];
+        text[len++] = '.';
+    }
+    text[len - rng_below(rng, 2)] = '\0';
+}
+
+static void names_are_written_as_ldns_writes_them(void **state)
+{
+    (void)state;
+    uint8_t name[DNS_NAME_MAX];
+    unsigned valid = 0;
+    struct rng rng;
+    char text[400];
+
+    rng_seed(&rng, 1);
+    for (int i = 0; i < 20000; i++) {
+        random_name(text, &rng);
+        ldns_rdf *theirs = ldns_dname_new_frm_str(text);
+        size_t len = theirs ? ldns_rdf_size(theirs) : 0;
+
+        len = len > 1 && len <= DNS_NAME_MAX ? len : 0;
+        assert_int_equal(name_from_text(name, text), len);
+        if (len > 0)
+            assert_memory_equal(name, ldns_rdf_data(theirs), len);
+        valid += len > 0;
+        ldns_rdf_deep_free(theirs);
+    }
+    assert_in_range(valid, 5000, 15000);
+    assert_int_equal(name_from_text(name, "a\\.b"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +208,7 @@ int main(void)
         cmocka_unit_test(a_members_name_may_have_dots),
         cmocka_unit_test(addresses_are_read_from_names),
         cmocka_unit_test(a_domain_has_to_leave_room),
+        cmocka_unit_test(names_are_written_as_ldns_writes_them),
     };
 
     return cmocka_run_group_tests(tests, start, NULL);
