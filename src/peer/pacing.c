@@ -17,10 +17,8 @@ bool pacing_is_routine(const struct row *row)
     struct arena mem = {0};
     struct wire_error err;
 
-    if (row_is_tombstone(row))
+    if (row->table != TABLE_ID_INSTANCE || row_is_tombstone(row))
         return false;
-    if (row->table != TABLE_ID_INSTANCE)
-        return row->table == TABLE_ID_PLACEMENT;
     bool routine =
         instance_row_decode(&instance, row->value, &mem, &err) == 0 && is_first_start(&instance);
 
@@ -34,7 +32,8 @@ void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_tim
 
     p->has_own = p->has_own || row.own;
     p->urgent = p->urgent || row.moved_member || (row.own && !row.routine);
-    if (!row.routine || members < PACING_SURGE_MEMBERS ||
+    p->must_store = p->must_store || !row.routine;
+    if (!(row.routine || row.placement) || members < PACING_SURGE_MEMBERS ||
         token_bucket_take(&p->rows, calm, now_us, 1, /* reserve_permille= */ 0))
         return;
     p->surge_until_us = now_us + PACING_SURGE_LASTS;
@@ -53,7 +52,7 @@ void pacing_see_effects(struct pacing *p, const struct effects *effects, uint64_
         if (effects->items[i].wait < token)
             continue;
         if (effects->items[i].kind == EFFECT_START)
-            p->has_start = true;
+            p->must_store = true;
         else
             p->urgent = true;
     }
@@ -69,12 +68,12 @@ enum pacing_action pacing_decide(struct pacing *p, bool unstored, kith_time now_
     /* Storing the rows of others costs no broadcast, so it does not delay the first own row. */
     kith_time last_us = p->has_own ? p->pushed_us : p->stored_us;
     kith_time due_us = kith_time_min(last_us + p->interval_us, p->surge_until_us);
-    bool has_start = p->has_start;
+    bool must_store = p->must_store;
 
-    p->has_start = false;
+    p->must_store = false;
     if (!p->urgent && now_us < due_us) {
         p->due_us = p->has_own || unstored ? due_us : 0;
-        return has_start ? PACING_STORE : PACING_WAIT;
+        return must_store ? PACING_STORE : PACING_WAIT;
     }
     if (unstored)
         p->stored_us = now_us;

@@ -5,18 +5,19 @@
  *
  * Every host handles every broadcast, and an instance takes several steps to start. So during a surge of such rows a
  * host leaves an interval between its broadcasts. The steps of all its instances share one, and a row that is replaced
- * meanwhile is never sent. Writes to disk keep the same interval, but no instance waits for it: its start is stored at
- * once. The wait also ends with the surge. Hosts that keep up are therefore delayed only briefly, and overloaded ones
- * get the time to work off what is already on its way.
+ * meanwhile is never sent. The wait also ends with the surge. Hosts that keep up are therefore delayed only briefly,
+ * and overloaded ones get the time to work off what is already on its way.
  *
- * Only routine rows wait: placements, and instances on the way to their first start. Any other row of this host, a
- * change of membership, and any other effect that needs the disk end the wait, so no failure is reported later.
+ * Only routine rows wait, to be sent and to be stored: those of instances on the way to their first start. Any other
+ * row is stored at once, and so is the start of a process. Any other row of this host, a change of membership, and any
+ * other effect that needs the disk also end the wait for the broadcast. So no decision and no failure is reported
+ * later.
  */
 #include "base/token_bucket.h"
 #include "state/merge.h"
 #include "wire/effect.h"
 
-/* A surge: more routine rows a second than this, in a cluster of at least so many. */
+/* A surge: more placements and routine rows a second than this, in a cluster of at least so many. */
 #define PACING_SURGE_ROWS    100
 #define PACING_SURGE_MEMBERS 16
 #define PACING_SURGE_LASTS   (1500 * KITH_MS) /* after the last row too many */
@@ -29,11 +30,11 @@ struct pacing { /* a zeroed one is valid */
     kith_time surge_until_us, interval_us;
     kith_time stored_us, pushed_us; /* the last batch, and the last broadcast */
     kith_time due_us;               /* when the wait ends; 0: nothing waits */
-    bool has_own, has_start, urgent;
+    bool has_own, must_store, urgent;
 };
 
 struct paced_row {
-    bool routine;
+    bool routine, placement;
     bool own;          /* this host wrote it */
     bool moved_member; /* it changed the state of a member */
 };

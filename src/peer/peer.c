@@ -464,6 +464,7 @@ static void dispatch(struct peer *p, struct turn *t, const struct event *event, 
 static void pace_row(struct peer *p, struct turn *t, const struct row *row, bool moved)
 {
     struct paced_row paced = {.routine = pacing_is_routine(row),
+                              .placement = row->table == TABLE_ID_PLACEMENT,
                               .own = ulid_equal(&row->origin, &p->post.self),
                               .moved_member = moved};
 

@@ -1,7 +1,6 @@
 /* Which batches wait during a surge of broadcasts, and for how long. */
 #include "peer/pacing.h"
 
-#include "state/table.h"
 #include "test.h"
 #include "wire/gen/service.h"
 
@@ -149,7 +148,7 @@ static bool is_routine(struct instance_row instance)
     return routine;
 }
 
-static void only_placements_and_first_starts_are_routine(void **state)
+static void only_first_starts_are_routine(void **state)
 {
     const enum instance_state running = INSTANCE_STATE_RUNNING;
 
@@ -161,13 +160,23 @@ static void only_placements_and_first_starts_are_routine(void **state)
     assert_false(is_routine((struct instance_row){.state = running, .yields = true}));
     assert_false(is_routine((struct instance_row){.state = running, .given_up = true}));
     assert_false(is_routine((struct instance_row){.state = running, .unreached = {{1}}}));
-    for (enum table_id table = 0; table < TABLE_COUNT; table++) {
-        struct row row = {.table = table, .value = bytes_str("?")};
+    assert_false(pacing_is_routine(&(struct row){.table = TABLE_ID_PLACEMENT}));
+    assert_false(
+        pacing_is_routine(&(struct row){.table = TABLE_ID_INSTANCE, .flags = ROW_TOMBSTONE}));
+}
 
-        assert_int_equal(pacing_is_routine(&row), table == TABLE_ID_PLACEMENT);
-        row.flags = ROW_TOMBSTONE;
-        assert_false(pacing_is_routine(&row));
-    }
+static void placements_begin_a_surge_but_never_wait(void **state)
+{
+    struct paced_row placement = {.placement = true};
+    struct pacing p = after(placement, PACING_SURGE_ROWS, MEMBERS);
+
+    (void)state;
+    assert_int_equal(decide(&p, T0), PACING_WAIT);
+    pacing_add(&p, placement, MEMBERS, T0);
+    assert_int_equal(decide(&p, T0), PACING_STORE);
+    placement.own = true;
+    pacing_add(&p, placement, MEMBERS, T0);
+    assert_int_equal(decide(&p, T0), PACING_PUSH_AND_STORE);
 }
 
 int main(void)
@@ -180,7 +189,8 @@ int main(void)
         cmocka_unit_test(rows_of_others_do_not_delay_the_first_own_row),
         cmocka_unit_test(an_urgent_row_ends_one_wait),
         cmocka_unit_test(no_effect_waits_for_the_interval),
-        cmocka_unit_test(only_placements_and_first_starts_are_routine),
+        cmocka_unit_test(only_first_starts_are_routine),
+        cmocka_unit_test(placements_begin_a_surge_but_never_wait),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
