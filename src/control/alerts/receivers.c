@@ -21,6 +21,7 @@ static void reset(struct receiver *r)
 {
     drop_list(&r->seen);
     drop_list(&r->sent);
+    drop_list(&r->recorded);
     mem_free((void *)(uintptr_t)r->name.data);
     *r = (struct receiver){0};
 }
@@ -168,6 +169,58 @@ static bool was_seen(const struct told_list *seen, const struct told_item *item)
     return found && found->over == item->over;
 }
 
+/* ---- records of deliveries ---- */
+
+static bool is_receiver(const struct rule_set *rules, struct bytes name)
+{
+    for (uint32_t i = 0; i < rules->receivers_n; i++) {
+        if (bytes_equal(rules->receivers[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+static void mark(const struct rule_set *rules, struct turn *t, struct bytes receiver,
+                 const struct told_item *item)
+{
+    struct alert_told told[RECEIVERS_MAX];
+    struct alert_told_row before = {0}, now = {.told = told};
+    struct arena mem = {0};
+    struct bytes key = alert_key(ALERT_PREFIX_TOLD, item->id, &mem);
+
+    (void)alert_row_get(t->state, key, &alert_told_row_struct, &before, &mem);
+    told[now.told_n++] = (struct alert_told){.receiver = receiver, .over = item->over};
+    for (uint32_t i = 0; i < before.told_n && now.told_n < RECEIVERS_MAX; i++) {
+        if (!bytes_equal(before.told[i].receiver, receiver) &&
+            is_receiver(rules, before.told[i].receiver))
+            told[now.told_n++] = before.told[i];
+    }
+    (void)alert_row_put(t, key, &alert_told_row_struct, &now, ALERT_KEEP);
+    arena_deinit(&mem);
+}
+
+static bool is_recorded(const struct turn *t, struct bytes receiver, const struct told_item *item)
+{
+    struct alert_told_row row = {0};
+    struct arena mem = {0};
+
+    (void)alert_row_get(t->state, alert_key(ALERT_PREFIX_TOLD, item->id, &mem),
+                        &alert_told_row_struct, &row, &mem);
+    const struct alert_told *told = told_to(&row, receiver);
+    bool recorded = told && told->over == item->over;
+
+    arena_deinit(&mem);
+    return recorded;
+}
+
+static void restore_records(struct receiver *r, const struct rule_set *rules, struct turn *t)
+{
+    for (uint32_t i = 0; i < r->recorded.count; i++) {
+        if (!is_recorded(t, r->name, &r->recorded.items[i]))
+            mark(rules, t, r->name, &r->recorded.items[i]);
+    }
+}
+
 /* ---- telling ---- */
 
 static void send(struct receivers *n, struct receiver *r, const struct alert_receiver *to,
@@ -208,9 +261,11 @@ static void send(struct receivers *n, struct receiver *r, const struct alert_rec
     arena_deinit(&mem);
 }
 
-static void step(struct receivers *n, struct receiver *r, const struct alert_receiver *to,
+static void step(struct receivers *n, const struct rule_set *rules, uint32_t index,
                  struct context *c, struct turn *t)
 {
+    const struct alert_receiver *to = &rules->receivers[index];
+    struct receiver *r = &n->items[index];
     struct unheard news = {0};
     struct alert_turn_row row = turn_of(t, to->name, &news.mem);
 
@@ -222,7 +277,12 @@ static void step(struct receivers *n, struct receiver *r, const struct alert_rec
         r->number = 0;
         drop_list(&r->sent);
     }
-    if (!r->number && is_my_turn(c, t, to->name, &row)) {
+    bool sends = is_my_turn(c, t, to->name, &row);
+
+    if (!sends || t->now_us >= r->recheck_us) /* the next sender's records are newer */
+        drop_list(&r->recorded);
+    restore_records(r, rules, t);
+    if (!r->number && sends) {
         gather(&news, t, to, to->alertmanager.len && (row.failed || t->now_us >= r->resend_us));
         if (news.list.count || news.repeats_n)
             send(n, r, to, &news, t);
@@ -236,38 +296,10 @@ void receivers_step(struct receivers *n, const struct rule_set *rules, struct co
                     struct turn *t)
 {
     for (uint32_t i = 0; i < rules->receivers_n && i < RECEIVERS_MAX; i++)
-        step(n, &n->items[i], &rules->receivers[i], c, t);
+        step(n, rules, i, c, t);
 }
 
 /* ---- the answer ---- */
-
-static bool is_receiver(const struct rule_set *rules, struct bytes name)
-{
-    for (uint32_t i = 0; i < rules->receivers_n; i++) {
-        if (bytes_equal(rules->receivers[i].name, name))
-            return true;
-    }
-    return false;
-}
-
-static void mark(const struct rule_set *rules, struct turn *t, struct bytes receiver,
-                 const struct told_item *item)
-{
-    struct alert_told told[RECEIVERS_MAX];
-    struct alert_told_row before = {0}, now = {.told = told};
-    struct arena mem = {0};
-    struct bytes key = alert_key(ALERT_PREFIX_TOLD, item->id, &mem);
-
-    (void)alert_row_get(t->state, key, &alert_told_row_struct, &before, &mem);
-    told[now.told_n++] = (struct alert_told){.receiver = receiver, .over = item->over};
-    for (uint32_t i = 0; i < before.told_n && now.told_n < RECEIVERS_MAX; i++) {
-        if (!bytes_equal(before.told[i].receiver, receiver) &&
-            is_receiver(rules, before.told[i].receiver))
-            told[now.told_n++] = before.told[i];
-    }
-    (void)alert_row_put(t, key, &alert_told_row_struct, &now, ALERT_KEEP);
-    arena_deinit(&mem);
-}
 
 static void take_turn(struct turn *t, struct bytes receiver, struct bytes why)
 {
@@ -300,6 +332,12 @@ void receivers_answered(struct receivers *n, const struct rule_set *rules, struc
                    BYTES_ARG(r->name), BYTES_ARG(e->why));
     for (uint32_t i = 0; i < r->sent.count && !e->why.len; i++)
         mark(rules, t, r->name, &r->sent.items[i]);
+    if (!e->why.len && r->sent.count) {
+        drop_list(&r->recorded);
+        r->recorded = r->sent;
+        r->sent = (struct told_list){0};
+        r->recheck_us = t->now_us + RECEIVERS_RECHECK;
+    }
     take_turn(t, r->name, e->why);
     r->number = 0;
     drop_list(&r->sent);

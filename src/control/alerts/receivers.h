@@ -13,6 +13,9 @@
  * Alertmanager resolves an alert that is not repeated. So it gets its firing alerts every RECEIVERS_RESEND, and an
  * acknowledgement or a silence only holds back an alert that it does not have yet.
  *
+ * The senders for different receivers share an alert's row, and of two concurrent writes one is lost. So for
+ * RECEIVERS_RECHECK a sender looks for its record in each pass, and writes it again if it is gone.
+ *
  * Each side of a partition that reaches the receiver sends once. If a sender exits between the receiver's response and
  * its own disk write, the next one sends the notification again.
  */
@@ -24,7 +27,9 @@
 #define RECEIVERS_RETRY_MIN (5 * KITH_SEC)
 #define RECEIVERS_RETRY_MAX (1 * KITH_MIN)
 #define RECEIVERS_RESEND    (30 * KITH_SEC)
-#define RECEIVERS_TIMEOUT   (2 * KITH_MIN) /* for the shell's answer */
+#define RECEIVERS_RECHECK                                                                          \
+    (1 * KITH_MIN) /* a pass for each receiver, since one write wins in each */
+#define RECEIVERS_TIMEOUT (2 * KITH_MIN) /* for the shell's answer */
 
 struct context;
 struct rule_set;
@@ -40,9 +45,11 @@ struct told_list {
 };
 
 struct receiver {
-    struct told_list seen; /* to be told, at the last look */
-    struct told_list sent; /* on the way, while number is not 0 */
-    struct bytes name;     /* whom to, in memory of its own */
+    struct told_list seen;     /* to be told, at the last look */
+    struct told_list sent;     /* on the way, while number is not 0 */
+    struct told_list recorded; /* delivered by this host, and checked until recheck_us */
+    kith_time recheck_us;
+    struct bytes name; /* whom to, in memory of its own */
     uint64_t number;
     kith_time until_us;
     kith_time resend_us; /* Alertmanager: when this host repeats the firing alerts */

@@ -44,17 +44,22 @@ static void pass(struct world *w, kith_time for_us)
 
 /* ---- what people say ---- */
 
-static void send_rules(struct world *w, const struct alert_rule *rules, uint32_t n)
+static void send_settings(struct world *w, struct alert_rules settings)
 {
-    struct alert_receiver to = {.name = bytes_str("people"), .mail = bytes_str("ops@example.org")};
-    struct put_alert_rules request = {
-        .rules = {.rules = rules, .rules_n = n, .receivers = &to, .receivers_n = 1}};
     struct buf payload = {0};
 
-    put_alert_rules_encode(&payload, &request);
+    put_alert_rules_encode(&payload, &(struct put_alert_rules){.rules = settings});
     world_request(w, 0, WIRE_PUT_ALERT_RULES, buf_bytes(&payload));
     world_until(w, w->reply_kind, KITH_SEC);
     buf_deinit(&payload);
+}
+
+static void send_rules(struct world *w, const struct alert_rule *rules, uint32_t n)
+{
+    struct alert_receiver to = {.name = bytes_str("people"), .mail = bytes_str("ops@example.org")};
+
+    send_settings(
+        w, (struct alert_rules){.rules = rules, .rules_n = n, .receivers = &to, .receivers_n = 1});
 }
 
 static void put_rules(struct world *w, const struct alert_rule *rules, uint32_t n)
@@ -146,6 +151,28 @@ static void test_a_lost_host_is_told_of_once_and_so_is_its_return(void **state)
     pass(w, 60 * KITH_SEC);
     assert_int_equal(said(w, "message"), 2);
     arena_deinit(&mem);
+    world_free(w);
+}
+
+/* Their senders are different hosts, which record their deliveries in one row at the same moment. */
+static void test_each_of_several_receivers_is_notified_once(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"r0", "r1", "r2", "r3", "r4", "r5", "r6", "r7"};
+    struct alert_receiver to[RECEIVERS_MAX];
+    struct world *w = world_new(5);
+
+    for (unsigned i = 0; i < RECEIVERS_MAX; i++)
+        to[i] = (struct alert_receiver){.name = bytes_str(names[i]),
+                                        .mail = bytes_str("ops@example.org")};
+    send_settings(w, (struct alert_rules){.receivers = to, .receivers_n = RECEIVERS_MAX});
+    pass(w, 20 * KITH_SEC);
+    world_power_off(w, 4);
+    pass(w, 3 * KITH_MIN);
+    assert_int_equal(said(w, "alert host-gone e@"), RECEIVERS_MAX);
+    world_restart(w, 4);
+    pass(w, 3 * KITH_MIN);
+    assert_int_equal(said(w, "over host-gone e@"), RECEIVERS_MAX);
     world_free(w);
 }
 
@@ -760,6 +787,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_lost_host_is_told_of_once_and_so_is_its_return),
+        cmocka_unit_test(test_each_of_several_receivers_is_notified_once),
         cmocka_unit_test(test_a_lost_majority_is_an_alert),
         cmocka_unit_test(test_two_rules_with_one_name_are_refused),
         cmocka_unit_test(test_who_cannot_reach_them_passes_the_turn),
