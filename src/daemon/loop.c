@@ -32,7 +32,7 @@ struct loop {
     struct peer *peer;
     struct effects effects;
     struct host_sampler sampler;
-    kith_time sampled_us;
+    kith_time sample_us; /* of the next one */
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
         mesh_item, network_item, acme_item, archivist_item, logs_item;
     struct gossip_metrics gossip;
@@ -539,17 +539,25 @@ static void watch_exports(struct loop *l)
     arena_deinit(&mem);
 }
 
-/* When the thread is awake anyway, or LOOP_SAMPLE_LATE later. */
+/* Periodic work follows the samples, so each start draws its own phase. With the probes, which hosts send together,
+ * they would also write shared rows together. */
+static kith_time next_sample_us(const struct loop *l, kith_time now_us)
+{
+    kith_time phase_us = LOOP_SAMPLE_US * l->boot.b[sizeof l->boot.b - 1] / (UINT8_MAX + 1);
+    return now_us + LOOP_SAMPLE_US - (now_us + phase_us) % LOOP_SAMPLE_US;
+}
+
 static void tell_sample(struct loop *l)
 {
-    if (clock_now_us() < l->sampled_us + LOOP_SAMPLE_US - LOOP_SAMPLE_EARLY)
+    if (clock_now_us() < l->sample_us)
         return;
     give_back(l);
     watch_host(l);
     watch_exports(l);
     struct event event = {.kind = EVENT_SAMPLE, .sample = shell_host_sample(&l->sampler)};
     step(l, &event);
-    l->sampled_us = event.now_us;
+    /* CPU usage cannot be measured over a very short time. */
+    l->sample_us = next_sample_us(l, event.now_us + LOOP_SAMPLE_US / 2);
 }
 
 /* ---- the thread ---- */
@@ -558,7 +566,7 @@ static kith_time deadline(const struct loop *l)
 {
     kith_time at_us = kith_time_min(peer_deadline(l->peer), transport_deadline(l->transport));
     at_us = kith_time_min(at_us, l->beat_us);
-    return kith_time_min(at_us, l->sampled_us + LOOP_SAMPLE_US + LOOP_SAMPLE_LATE);
+    return kith_time_min(at_us, l->sample_us);
 }
 
 static void turn(struct loop *l)
