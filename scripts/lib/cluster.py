@@ -335,6 +335,9 @@ def story(*steps):
             print("skipped: %s: %s" % (told.__name__, e), flush=True)
         except Failed as e:
             failed += 1
+            for shared in getattr(step, "args", ()):  # a cluster of the case's own has shown them at its end
+                if isinstance(shared, Cluster):
+                    shared.show_logs()
             print("FAILED: %s: %s" % (told.__name__, e), flush=True)
     print("%d passed, %d failed, %d skipped" % (passed, failed, skipped))
     return 1 if failed else 0
