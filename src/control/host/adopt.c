@@ -94,6 +94,9 @@ static void take_up(struct locals *locals, struct context *c, struct turn *t,
 
     local_load(i, row, t->state);
     app_token_recall(c, i);
+    /* A claim from before the restart may still be granted, and only this record can report that. */
+    if (i->run_ms && !i->started_ms)
+        i->ended_us = t->now_us;
     if (found && found->running && i->spec)
         go_on(locals, c, t, i, found, instance_says(row, &t->out->mem));
     else if (found && !found->running && i->spec)
