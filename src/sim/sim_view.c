@@ -335,7 +335,9 @@ bool sim_view_end(const struct state *state, const struct members *members, cons
     if (row)
         snprintf(ret->service, sizeof(ret->service), BYTES_FMT, BYTES_ARG(s.name));
     ret->count = wanted(state, members, &i.service);
-    ret->changes = bytes_equal_str(i.reason, "restarts with a new specification");
+    /* An instance that is already draining keeps this reason when its service is stopped. */
+    ret->changes = bytes_equal_str(i.reason, "restarts with a new specification") &&
+                   (!row || s.desired == DESIRED_RUNNING);
     ret->before = row && s.served ? s.served - 1 : 0;
     ret->slot = i.slot.len == 4 ? i.slot.data[3] : 0; /* simulated services are small */
     ret->started_ms = i.started_ms;
