@@ -48,8 +48,8 @@ const struct first_start *gossip_first_start(const struct gossip *g);
 void gossip_resign(struct gossip *g, struct turn *t);
 /* Tell everybody: a `rows` payload. */
 void gossip_broadcast(struct gossip *g, struct turn *t, struct bytes rows_payload);
-/* Many hosts broadcast rows that may wait, until then. Broadcasts are forwarded together (broadcast.h), and digests that
- * differ cause no immediate repair. */
+/* Many hosts broadcast rows that may wait, until then. Broadcasts are forwarded together (broadcast.h), and digests
+ * that differ cause no immediate repair. */
 void gossip_surge(struct gossip *g, kith_time until_us);
 /* Many broadcasts are on their way to this peer. */
 bool gossip_is_behind(const struct gossip *g);

@@ -28,8 +28,8 @@
  * - It gathers announcements for BROADCAST_GATHER_BUSY.
  * - It does not pull what the tree is only slow to deliver (missing.h).
  *
- * During a surge of starting instances (peer/pacing.h), broadcasts wait BROADCAST_GATHER_SURGE for others to share their
- * frame, unless one has a row that cannot wait. Announcements are gathered for BROADCAST_ANNOUNCE_SURGE.
+ * During a surge of starting instances (peer/pacing.h), broadcasts wait BROADCAST_GATHER_SURGE for others to share
+ * their frame, unless one has a row that cannot wait. Announcements are gathered for BROADCAST_ANNOUNCE_SURGE.
  *
  * Source: Plumtree (Leitao, Pereira, Rodrigues, 2007) for eager and lazy links, announcements and grafts. Here a graft
  * only pulls a payload; the beacons maintain the tree.

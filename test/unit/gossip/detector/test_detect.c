@@ -405,6 +405,11 @@ static void who_speaks_though_held_for_dead_is_told_and_rises(void **unused)
     struct cluster *c = running(4);
     cluster_run(c, NEWCOMERS_STAY); /* nobody is a guest who would hear of it */
     uint64_t before = node_incarnation(c, 2);
+    int64_t probes = node_count(c, 2, "probes_sent");
+    for (int i = 0; i < 1000 && node_count(c, 2, "probes_sent") == probes; i++)
+        cluster_run(c, KITH_MS);
+    cluster_run(c,
+                DETECT_PERIOD - 5 * KITH_MS); /* it speaks before a repair brings it the verdict */
     condemn(c, 0, 1, 2, before);
     cluster_run(c, 2 * KITH_SEC);
     assert_in_range(node_count(c, 0, "accusations"), 1, 20);
@@ -515,9 +520,9 @@ static unsigned slices_with_probes(struct cluster *c)
 {
     unsigned slices = 0;
     for (int i = 0; i < 100; i++) {
-        uint64_t before = cluster_count(c, "gossip.probes_sent");
+        uint64_t before = cluster_count(c, "probes_sent");
         cluster_run(c, 10 * KITH_MS);
-        slices += cluster_count(c, "gossip.probes_sent") > before;
+        slices += cluster_count(c, "probes_sent") > before;
     }
     return slices;
 }
@@ -528,10 +533,10 @@ static void peers_probe_together_and_no_clock_step_delays_a_probe(void **unused)
     struct cluster *c = running(20);
     assert_int_equal(slices_with_probes(c), 1);
     for (int i = 0; i < 12; i++) {
-        int64_t before = node_count(c, 0, "gossip.probes_sent");
+        int64_t before = node_count(c, 0, "probes_sent");
         c->clock_us[0] += i % 2 ? 130 * KITH_MS : -370 * KITH_MS;
         cluster_run(c, DETECT_PERIOD + 2 * KITH_MS);
-        assert_true(node_count(c, 0, "gossip.probes_sent") > before);
+        assert_true(node_count(c, 0, "probes_sent") > before);
     }
     assert_true(cluster_agrees(c, 0));
     cluster_free(c);
