@@ -48,7 +48,13 @@ def start(cluster, name, **keys):
     before = instance(cluster, name) if name in [s["name"] for s in cluster.peers[0].ask("services")] else {"pid": 0}
     apply(cluster, name, **keys)
     wait(name + " to run", lambda: (i := instance(cluster, name))["state"] == "running" and i["pid"] != before["pid"], 60)
-    return lambda line: cluster.peers[0].kith("exec", name, "--", "/bin/sh", "-c", "exec 2>&1; " + line, check=False).stdout.strip()
+
+    def inside(line):
+        done = cluster.peers[0].kith("exec", name, "--", "/bin/sh", "-c", "exec 2>&1; " + line, check=False)
+        expect("errors of `kith exec` itself", done.stderr, "")  # or a command that never ran would look like one that found nothing
+        return done.stdout.strip()
+
+    return inside
 
 
 def directory(cluster, name, host=0):
