@@ -132,5 +132,5 @@ def between_hosts(rows: Rows, rounds: int) -> None:
         with by_hand(pair) as other:
             found = [(pair.median_us(own), pair.median_us(other)) for _ in range(rounds)]
     row = rows.row("detour to another host, mutual TLS", "p50, beside HAProxy by hand", "us", must=DETOUR, versus="HAProxy by hand")
-    row.kith_values.append(min(kith for kith, _ in found))
-    row.peer_values.append(min(hand for _, hand in found))
+    row.kith_values += [kith for kith, _ in found]
+    row.peer_values += [hand for _, hand in found]

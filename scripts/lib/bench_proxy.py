@@ -18,7 +18,7 @@ from foreign import Foreign
 
 Endpoint = dict[str, Any]  # as `kith endpoints` tells it
 NET, BY_HAND = "127.9.2", "127.9.2.99"
-ROUNDS, SECONDS = 12, 1
+ROUNDS, SECONDS = 9, 1
 DETOUR = 1.05        # times the hand-written one's median
 SERVERS, BUSY = 10, 0.7
 WORKERS = 4          # requests that a server works on at once
@@ -200,7 +200,7 @@ def median_us(at: str) -> float:
 
 
 def detour(rows: Rows, lab: Lab, where: dict[str, str], rounds: int) -> None:
-    """The best of many short rounds: whoever else works on this machine makes the others longer."""
+    """Short rounds, in which the sides take turns, so that other work on this machine delays all of them alike."""
     direct = "%(addr)s:%(port)d" % lab.peers[0].ask("endpoints", "web")[0]
     sides = {"kith": lab.at("web"), "plain": where["plain"], "traced": where["traced"], "direct": direct}
     found: dict[str, list[float]] = {name: [] for name in sides}
@@ -209,9 +209,9 @@ def detour(rows: Rows, lab: Lab, where: dict[str, str], rounds: int) -> None:
             found[name].append(median_us(at))
     for name, metric, must in (("traced", "p50, beside HAProxy by hand", DETOUR), ("plain", "p50, beside one without log and ids", None)):
         row = rows.row("detour", metric, "us", must=must, versus="HAProxy by hand")
-        row.kith_values.append(min(found["kith"]))
-        row.peer_values.append(min(found[name]))
-    rows.add("detour", "without any proxy, p50", "us", min(found["direct"]))
+        row.kith_values += found["kith"]
+        row.peer_values += found[name]
+    rows.row("detour", "without any proxy, p50", "us").kith_values += found["direct"]
 
 
 def paced(at: str, per_s: float, seconds: int, *more: str) -> dict[str, float]:
