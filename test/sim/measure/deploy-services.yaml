@@ -1,0 +1,3 @@
+service: web
+count: 10000
+run: {exec: [/usr/bin/example]}
