@@ -190,7 +190,7 @@ class Bench:
         time.sleep(self.options.seconds)
         took = time.monotonic() - begin
         for pid, cpu in zip(pids, before):
-            self.add(side, "cpu", "idle processor", "%", 100 * (procfs.cpu_seconds(pid) - cpu) / took)
+            self.add(side, "cpu", "idle CPU", "%", 100 * (procfs.cpu_seconds(pid) - cpu) / took)
             self.add(side, "pss", "memory, proportional", "MiB", procfs.memory_mib(pid, "Pss"))
             self.add(side, "rss", "memory, resident", "MiB", procfs.memory_mib(pid, "Rss"))
 

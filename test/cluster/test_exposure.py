@@ -71,7 +71,7 @@ def failures_are_shown_without_output_and_urls(cluster):
             texts["the lookup file"] = file.read()
         expect("what shows a secret at " + peer.name, [what for what, text in texts.items() if PRINTED in text or IN_URL in text], [])
         for what in ("instances", "why ready", "health ready/0", "the lookup file"):
-            expect(what + " has the result", "exit status 1" in texts[what], True)
+            expect("%s at %s has the result: %r" % (what, peer.name, texts[what][:2000]), "exit status 1" in texts[what], True)
         for path in ("/api/v1/why/ready", "/api/v1/health?of=ready/0"):
             expect(path + " has the result without a token", "exit status 1" in request(peer, "GET", path).text, True)
     backup = os.path.join(cluster.folder, "backup")
