@@ -55,7 +55,9 @@ def failures_are_shown_without_output_and_urls(cluster):
     """Viewers, clients without a token, the lookup file and the other host's rows have the failure and nothing else."""
     second = cluster.peers[1]
     for name, (_, word) in SERVICES.items():
-        wait(name + " fails", lambda: word in second.kith("jobs" if name == "job" else "why", name, "-o", "json"), 90)
+        # As a viewer, who sees only the rows. An administrator gets a failed check from its host, up to a second earlier.
+        wait(name + " fails", lambda: word in kith_as(second, TOKENS["viewer"], "-o", "json", "jobs" if name == "job" else "why", name).stdout,
+             90)
     checks = "/v1/health/checks/registered"
     wait("the registration fails", lambda: all(c["Output"] for c in json.loads(request(second, "GET", checks).text)), 60)
     about = [words for name in SERVICES for words in (["why", name], ["why", name + "/0"], ["health", name + "/0"], ["rollout", name])]
