@@ -56,8 +56,8 @@ def failures_are_shown_without_output_and_urls(cluster):
     second = cluster.peers[1]
     for name, (_, word) in SERVICES.items():
         # As a viewer, who sees only the rows. An administrator gets a failed check from its host, up to a second earlier.
-        wait(name + " fails", lambda: word in kith_as(second, TOKENS["viewer"], "-o", "json", "jobs" if name == "job" else "why", name).stdout,
-             90)
+        verb = "jobs" if name == "job" else "why"
+        wait(name + " fails", lambda: word in kith_as(second, TOKENS["viewer"], "-o", "json", verb, name).stdout, 90)
     checks = "/v1/health/checks/registered"
     wait("the registration fails", lambda: all(c["Output"] for c in json.loads(request(second, "GET", checks).text)), 60)
     about = [words for name in SERVICES for words in (["why", name], ["why", name + "/0"], ["health", name + "/0"], ["rollout", name])]
