@@ -176,6 +176,9 @@ def deploy(lab, modules):
     shared = {"node": shutil.which("node"), "script": shutil.copy(os.path.join(HERE, "traced_service.js"), lab.folder),
               "receiver": lab.receiver.url}
     for peer, role in zip(lab.peers, ("shop", "stock")):
+        # As systemd sets it. A new namespace queues only 10 of HAProxy's log lines, so a short stall of kithd would lose spans.
+        with lab.inside(peer), open("/proc/sys/net/unix/max_dgram_qlen", "w", encoding="ascii") as file:
+            file.write("512")
         peer.start("--tag", "role=" + role)
     lab.wait_alive(90)
     lab.apply(SERVICE % {**shared, "name": "stock", "next": "", "more": "mesh: http"} +
