@@ -41,7 +41,7 @@ struct loop {
     struct telemetry *telemetry;
     struct ulid self, boot;
     kith_time due_us;  /* since when a deadline is held back by a backlog; KITH_NEVER: it is not */
-    kith_time beat_us; /* when readers of lookups are told next that all is well */
+    kith_time beat_us; /* the next heartbeat in the lookup file */
     bool interrupted;  /* by a first SIGINT */
     bool stays;        /* what runs here goes on without this daemon */
     bool more;         /* the last event was a frame that said so */

@@ -51,7 +51,7 @@ struct peer {
     struct store_watch disk;
     struct pacing pacing;
     kith_time state_at_us; /* when the state or the members want the time */
-    bool anew;             /* it begins again, and waits for nothing but the disk */
+    bool resets;           /* it restarts with an empty state, and waits only for the disk */
     bool backing_up;       /* before that */
 };
 
@@ -534,7 +534,7 @@ static void back_up_first(struct peer *p, struct turn *t)
     const char *name =
         arena_printf(&t->out->mem, "forgotten-%lld.backup", (long long)(t->wall_us / KITH_SEC));
 
-    p->anew = p->backing_up = true;
+    p->resets = p->backing_up = true;
     effects_add(t->out, &(struct effect){.kind = EFFECT_BACKUP, .backup.path = bytes_str(name)});
 }
 
@@ -663,15 +663,15 @@ int peer_step(struct peer *p, const struct event *event, struct effects *ret)
     struct turn t = peer_turn(p, event);
     bool ends = false;
     state_clock(p->state, event->wall_us, event->now_us);
-    if (p->anew)
+    if (p->resets)
         wait_for_disk(p, &t, event, ret);
     else
         ends = live(p, &t, event, ret);
-    bool flush = ends || p->anew || event->kind != EVENT_FRAME || !event->frame.more;
-    if (flush && !p->anew)
+    bool flush = ends || p->resets || event->kind != EVENT_FRAME || !event->frame.more;
+    if (flush && !p->resets)
         control_tell(p->control, &t);
     pacing_see_effects(&p->pacing, &p->step, state_token(p->state));
-    if (ends || p->anew)
+    if (ends || p->resets)
         pacing_hurry(&p->pacing);
     if (flush)
         push_and_store(p, &t);
@@ -688,7 +688,7 @@ kith_time peer_deadline(const struct peer *p)
 {
     if (!p->started || p->backing_up)
         return KITH_NEVER;
-    if (p->anew)
+    if (p->resets)
         return store_watch_deadline(&p->disk);
     kith_time at = gossip_deadline(p->gossip);
     at = kith_time_min(at, sync_deadline(p->sync));

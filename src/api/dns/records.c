@@ -14,20 +14,20 @@
     8 /* ways of up to 256 us are equally near; above, what is within twice of each other */
 
 bool records_name_in(struct records_name *ret, const struct domain *domain, const char *text,
-                     size_t len, const char *folder)
+                     size_t len, const char *parent)
 {
-    size_t folder_len = folder ? strlen(folder) : 0;
+    size_t parent_len = parent ? strlen(parent) : 0;
 
-    if (len == 0 || len + folder_len + 2 + domain->len > DNS_NAME_MAX)
+    if (len == 0 || len + parent_len + 2 + domain->len > DNS_NAME_MAX)
         return false;
     size_t at = name_put_labels(ret->bytes, text, len);
 
     if (at == 0)
         return false;
-    if (folder) {
-        ret->bytes[at++] = (uint8_t)folder_len;
-        memcpy(ret->bytes + at, folder, folder_len);
-        at += folder_len;
+    if (parent) {
+        ret->bytes[at++] = (uint8_t)parent_len;
+        memcpy(ret->bytes + at, parent, parent_len);
+        at += parent_len;
     }
     memcpy(ret->bytes + at, domain->name, domain->len);
     ret->len = at + domain->len;

@@ -9,9 +9,9 @@ struct records_name { /* as in messages */
     size_t len;
 };
 
-/* TEXT.FOLDER.DOMAIN, where the text may be several labels. False: too long, or no name. */
+/* TEXT.PARENT.DOMAIN, where the text may be several labels. False: too long, or no name. */
 bool records_name_in(struct records_name *ret, const struct domain *domain, const char *text,
-                     size_t len, const char *folder);
+                     size_t len, const char *parent);
 struct bytes records_name_bytes(const struct records_name *n);
 /* A name as people write it. False: it is none, or the root. */
 bool records_text_name(struct records_name *ret, const char *text);

@@ -1,4 +1,4 @@
-# 10,000 instances start on 1,000 hosts. It needs 11.5 GB of memory and 11 minutes.
+# 10,000 instances start on 1,000 hosts. docs/internals/sizing.md has the time and memory that it needs.
 peers: 1000
 until: 16s
 warm: true
