@@ -4,8 +4,9 @@ There are two kinds of job:
 
 - A real-time job, such as a test of a real cluster, mostly waits, and fails if it gets no CPU when it needs one.
   Real-time jobs start while the sum of their average CPU use stays below a share of the machine.
-- A batch job, such as a compiler or a simulation, only computes. One runs for each CPU, at a low priority, so batch
-  jobs use what the real-time jobs leave.
+- A batch job, such as a compiler or a simulation, only computes. One runs for each CPU. It has a low priority while
+  real-time jobs remain, and uses what they leave. Then it gets the normal priority, because at a low one any other
+  busy process on the machine would starve it.
 """
 import contextlib
 import dataclasses
@@ -53,12 +54,13 @@ class Result:
 class Running:
     """A job's process, in a session of its own so that a timeout can kill all that it started."""
 
-    def __init__(self, job: Job) -> None:
+    def __init__(self, job: Job, low_priority: bool) -> None:
         self.job = job
+        self.low_priority = low_priority
         self.output = tempfile.TemporaryFile()
         self.started = time.monotonic()
         self.timed_out = False
-        command = job.command if job.real_time else ["nice", "-n", str(BATCH_NICE), *job.command]
+        command = ["nice", "-n", str(BATCH_NICE), *job.command] if low_priority else job.command
         try:
             self.process = subprocess.Popen(command, cwd=job.directory, env={**os.environ, **job.environment},
                                             stdin=subprocess.DEVNULL, stdout=self.output, stderr=subprocess.STDOUT,
@@ -67,10 +69,20 @@ class Running:
             self.output.close()
             raise
         self.pidfd = os.pidfd_open(self.process.pid)
-        if not job.real_time:
-            # With autogroups, Linux shares the CPUs between sessions, and nice(1) counts only within one: sched(7).
-            with contextlib.suppress(OSError), open(f"/proc/{self.process.pid}/autogroup", "w", encoding="ascii") as file:
-                file.write(str(BATCH_NICE))
+        if low_priority:
+            self.set_autogroup_nice(BATCH_NICE)
+
+    def set_autogroup_nice(self, nice: int) -> None:
+        """With autogroups, Linux shares the CPUs between sessions, and nice(1) counts only within one: sched(7)."""
+        with contextlib.suppress(OSError), open(f"/proc/{self.process.pid}/autogroup", "w", encoding="ascii") as file:
+            file.write(str(nice))
+
+    def restore_priority(self) -> None:
+        if self.low_priority:
+            self.low_priority = False
+            self.set_autogroup_nice(0)
+            with contextlib.suppress(PermissionError, ProcessLookupError):  # it needs CAP_SYS_NICE
+                os.setpriority(os.PRIO_PGRP, self.process.pid, os.nice(0))
 
     def fileno(self) -> int:
         return self.pidfd
@@ -122,6 +134,10 @@ def in_order(jobs: list[Job]) -> list[Job]:
     return sorted(jobs, key=lambda job: (job.name not in needed, -job.seconds))
 
 
+def has_real_time(waiting: list[Job], running: list[Running]) -> bool:
+    return any(job.real_time for job in waiting) or any(process.job.real_time for process in running)
+
+
 def run(jobs: list[Job], cpus: int) -> Iterator[Result]:
     """Yields one result for each job, as it ends. A job that cannot be started, or whose prerequisite failed, fails."""
     waiting = in_order(jobs)
@@ -132,7 +148,7 @@ def run(jobs: list[Job], cpus: int) -> Iterator[Result]:
             while job := next_job(waiting, [process.job for process in running], succeeded, cpus):
                 waiting.remove(job)
                 try:
-                    running.append(Running(job))
+                    running.append(Running(job, low_priority=not job.real_time and has_real_time(waiting, running)))
                 except OSError as error:
                     yield Result(job, 1, f"cannot start {job.command[0]}: {error.strerror}")
             if not running:
@@ -145,6 +161,9 @@ def run(jobs: list[Job], cpus: int) -> Iterator[Result]:
                 yield result
             for process in running:
                 process.enforce_timeout()
+            if not has_real_time(waiting, running):
+                for process in running:
+                    process.restore_priority()
     finally:
         for process in running:  # Ctrl-C does not reach other sessions
             process.signal(signal.SIGINT)

@@ -64,9 +64,21 @@ class Scheduler(unittest.TestCase):
         self.assertEqual((result.status, result.output), (3, "one\ntwo\n"))
 
     def test_only_batch_jobs_have_a_low_priority(self):
-        found = results(shell("batch", "nice"), shell("real time", "nice", real_time=True))
+        found = results(shell("batch", "nice"), shell("real time", "nice", real_time=True, after=("batch",)))
         self.assertEqual(int(found["real time"].output), os.nice(0))
         self.assertEqual(int(found["batch"].output), min(os.nice(0) + scheduler.BATCH_NICE, 19))
+
+    def test_a_batch_job_after_the_last_real_time_job_has_the_normal_priority(self):
+        found = results(shell("real time", real_time=True), shell("batch", "nice", after=("real time",)))
+        self.assertEqual(int(found["batch"].output), os.nice(0))
+
+    def test_a_running_batch_job_gets_the_normal_priority_back(self):
+        if results(shell("a", "nice -n -1 nice", real_time=True))["a"].output != f"{os.nice(0) - 1}\n":
+            self.skipTest("lowering a nice value needs CAP_SYS_NICE")
+        with tempfile.TemporaryDirectory() as directory:
+            batch = shell("batch", f"touch {directory}/started; until [ $(nice) = {os.nice(0)} ]; do sleep 0.05; done")
+            real_time = shell("real time", f"until [ -e {directory}/started ]; do sleep 0.05; done", real_time=True)
+            self.assertEqual(results(batch, real_time)["batch"].status, 0)
 
     def test_a_timeout_fails_the_job(self):
         result = results(shell("a", "sleep 600", timeout_s=0.1))["a"]
