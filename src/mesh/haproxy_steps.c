@@ -78,6 +78,23 @@ void haproxy_steps(struct buf *out, struct mesh *m)
     haproxy_ingress_steps(out, &m->ingress);
 }
 
+void haproxy_steps_before_reload(struct buf *out, struct mesh *m)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        for (uint32_t i = 0; !s->configured && i < s->servers_n; i++) {
+            struct mesh_server *server = &s->servers[i];
+
+            if (server->wanted && server->told == MESH_TOLD_LEAVES)
+                set_state(out, s, server, "ready");
+            if (server->wanted)
+                server->told = MESH_TOLD_SERVES; /* possibly: it is remembered when it departs */
+            let_leave(out, s, server);
+        }
+    }
+}
+
 static const struct mesh_server *next_of(const struct mesh_service *s, const struct ulid *after)
 {
     for (uint32_t i = 0; i < s->servers_n; i++) {

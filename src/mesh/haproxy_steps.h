@@ -9,6 +9,11 @@
 /* Appends commands, each with its newline, and takes them as done. What is to be deleted gets no new connections. */
 void haproxy_steps(struct buf *out, struct mesh *m);
 
+/* For the services that wait for a reload: HAProxy may have them from an earlier configuration, even from one that a
+ * previous daemon wrote. Appends the commands that take departed servers out, and back in if they return. It adds no
+ * server, and HAProxy refuses commands for servers that it lacks. */
+void haproxy_steps_before_reload(struct buf *out, struct mesh *m);
+
 /* The command that deletes the next server after `after` (zeroed: of all) that is to go, and whose it is. HAProxy
  * refuses as long as somebody is connected to it: mesh_left() once it does not, else it is asked again later. False:
  * there is none. */

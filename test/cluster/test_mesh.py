@@ -233,6 +233,43 @@ def what_is_missing_is_said(lab):
     wait("it answers", lambda: get(answers(lab, "first"))[0] == 200, 40)
 
 
+def steered_during_a_slow_reload(lab):
+    """While HAProxy's master is busy with a reload, instances that stop are still taken out of its worker in time"""
+    at, master, peer = lab.at("web"), lab.haproxies()[0], lab.peers[0]
+    peer.kith("scale", "web", "6")
+    wait("all six answer", lambda: len(who(at)) == 6, 30)
+    os.kill(master, signal.SIGSTOP)
+    try:
+        with Load(at) as load:
+            lab.apply(web(lab, "reloading", ""))
+            peer.kith("scale", "web", "1")
+            wait("five end", lambda: len(peer.ask("instances", "web")) == 1, 30)
+            who(at)
+    finally:
+        os.kill(master, signal.SIGCONT)
+    load.expect_no_error()
+    wait("the reload ends", lambda: get(answers(lab, "reloading"))[0] == 200, 15)
+
+
+def steered_before_the_first_reload(lab):
+    """A restarted daemon delays its first reload while HAProxy has a service that it does not know, but takes instances out"""
+    at, peer = lab.at("web"), lab.peers[0]
+    peer.kith("scale", "web", "6")
+    wait("all six answer", lambda: len(who(at)) == 6, 30)
+    peer.kill()
+    with open(os.path.join(peer.data, "mesh", "haproxy.cfg"), "a", encoding="utf-8") as file:
+        file.write("frontend removed:\n")
+    peer.start()
+    lab.wait_alive(60)
+    with Load(at) as load:
+        peer.kith("scale", "web", "1")
+        wait("five end", lambda: len(peer.ask("instances", "web")) == 1, 30)
+        who(at)
+    load.expect_no_error()
+    peer.kith("scale", "web", "3")
+    wait("three answer", lambda: len(who(at)) == 3, 30)
+
+
 def finds_it_without_its_sockets(lab):
     """Somebody removes the sockets by which HAProxy is steered: it is steered again, and meanwhile nobody notices"""
     folder, peer = os.path.join(lab.peers[0].data, "mesh", "data", "haproxy", "0"), lab.peers[0]
@@ -649,7 +686,8 @@ def main():
     with Lab() as lab:
         return story(*on(lab, nothing_runs_for_nobody, what_is_missing_is_said, reached_at_its_own_address, who_speaks_first,
                          requests_have_ids, one_ends_under_load, who_fails_is_left_out, who_cannot_be_reached_is_left_out,
-                         outlives_the_daemon, finds_it_without_its_sockets, starts_again_at_once, new_services_and_programs,
+                         outlives_the_daemon, steered_during_a_slow_reload, steered_before_the_first_reload,
+                         finds_it_without_its_sockets, starts_again_at_once, new_services_and_programs,
                          kept_connections_find_who_came_later, quiet_connections_begin, the_first_call_waits, somebody_answers_for_it,
                          what_was_answered_is_kept, a_bad_trial_is_withdrawn, a_good_trial_is_promoted,
                          a_version_that_fails_its_callers_goes_back, things_come_and_go, but_not_for_ever, many_services,

@@ -127,6 +127,17 @@ static void step(struct mesh_actor *a)
     buf_deinit(&commands);
 }
 
+/* A reload can be seconds away, and instances stop meanwhile. */
+static void step_before_reload(struct mesh_actor *a)
+{
+    struct buf commands = {0};
+    if (!a->mesh.renewed || !proxy_runs(a->proxy))
+        return;
+    haproxy_steps_before_reload(&commands, &a->mesh);
+    say(a, buf_bytes(&commands));
+    buf_deinit(&commands);
+}
+
 /* Those that nobody is connected to any more. */
 static void delete_servers(struct mesh_actor *a)
 {
@@ -249,6 +260,7 @@ static bool is_held(const struct mesh_actor *a, kith_time now_us)
 
 static void settle(struct mesh_actor *a, kith_time now_us)
 {
+    step_before_reload(a);
     if (!a->whole || is_held(a, now_us))
         return;
     buf_deinit(&a->former);

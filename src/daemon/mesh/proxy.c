@@ -30,6 +30,9 @@
 #define GRACE_MS   10000u
 #define LOOK_MS    200  /* a worker that is starting may have its socket, and not answer yet */
 #define SAYS_BYTES 2000 /* of its output, in which to look for what is wrong */
+/* A master does not respond while it reloads, and the current worker gets no commands while this thread waits. So the
+ * wait must be much shorter than the time for which a stopping instance still serves (`stop.after`). */
+#define MASTER_MS 100
 
 struct program_file {
     dev_t device;
@@ -251,6 +254,7 @@ static void start(struct proxy *p, const char *file, kith_time now_us)
 {
     char program[RUNDIR_PATH_MAX];
     p->started_us = now_us;
+    p->reloads = 0;
     if (!find_program(program)) {
         p->again_us = now_us + PROXY_AGAIN_US;
         set_problem(p, "HAProxy is not installed on this host: install the package haproxy");
@@ -280,7 +284,7 @@ static bool ask_master(struct proxy *p, const char *question, struct buf *ret)
     int fd = proxy_socket_open(p->place, MASTER);
     if (fd < 0)
         return false;
-    (void)proxy_socket_ask(fd, &command, PROXY_ANSWER_MS, ret);
+    (void)proxy_socket_ask(fd, &command, MASTER_MS, ret);
     close(fd);
     return true;
 }
@@ -335,7 +339,9 @@ static void reload(struct proxy *p)
 {
     struct buf said = {0};
     bool failed;
-    p->reloads = count_reloads(p, &failed);
+    int reloads = count_reloads(p, &failed);
+    if (reloads >= 0)
+        p->reloads = reloads;
     if (!ask_master(p, "reload\n", &said))
         send_signal(p, SIGUSR2); /* which says the same, and brings its socket back */
     buf_deinit(&said);
@@ -480,7 +486,11 @@ static bool has_given_up(struct proxy *p, kith_time now_us)
     if (now_us < p->master_us)
         return false;
     p->master_us = now_us + PROXY_MASTER_US;
-    return count_reloads(p, &failed) > p->reloads && failed;
+    int reloads = count_reloads(p, &failed);
+    if (reloads <= p->reloads || !failed)
+        return false;
+    p->reloads = reloads; /* the next reload must not take this failure for its own */
+    return true;
 }
 
 /* A start that fails ends the process. Another attempt would kill one that has no signal handlers yet. */

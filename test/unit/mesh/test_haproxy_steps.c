@@ -286,12 +286,51 @@ static void the_last_server_leaves_only_after_another_serves(void **state)
     hand_over(/* ejected= */ true);
 }
 
+/* As after a restart of the daemon: this mesh has never written a configuration. */
+static void a_server_leaves_while_its_service_waits_for_a_reload(void **state)
+{
+    (void)state;
+    struct mesh m = {0};
+    struct buf out = {0};
+    struct registry_service web = {
+        .name = "web",
+        .address = "127.77.0.1:5480",
+        .spec = {.kind = MESH_KIND_HTTP},
+        .endpoints = {registry_endpoint(1, 8001), registry_endpoint(2, 8002)},
+        .endpoints_n = 2};
+
+    registry_say(&m, &web, 1);
+    haproxy_steps_before_reload(&out, &m);
+    assert_int_equal(out.len, 0);
+    web.endpoints_n = 1;
+    registry_say(&m, &web, 1);
+    haproxy_steps_before_reload(&out, &m);
+    assert_non_null(strstr(buf_cstr(&out), "2 state maint\n"));
+    assert_null(strstr(buf_cstr(&out), "1 state"));
+    buf_reset(&out);
+    haproxy_steps_before_reload(&out, &m);
+    assert_int_equal(out.len, 0);
+    web.endpoints_n = 2;
+    registry_say(&m, &web, 1);
+    haproxy_steps_before_reload(&out, &m);
+    assert_non_null(strstr(buf_cstr(&out), "2 state ready\n"));
+
+    web.endpoints_n = 1;
+    registry_say(&m, &web, 1);
+    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    assert_non_null(strstr(buf_cstr(&out), "10.0.0.7:8001"));
+    assert_null(strstr(buf_cstr(&out), "10.0.0.7:8002"));
+    buf_deinit(&out);
+    mesh_deinit(&m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(haproxy_has_what_is_wanted_after_any_change),
         cmocka_unit_test(endpoints_come_and_go_without_a_reload),
         cmocka_unit_test(the_last_server_leaves_only_after_another_serves),
+        cmocka_unit_test(a_server_leaves_while_its_service_waits_for_a_reload),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
