@@ -35,6 +35,14 @@
 #define WILDCARD                                                                                   \
     "  http-request set-var(txn.name) 'var(txn.name),regsub(\"^[^.]+[.]\",\"*.\")' unless exact\n"
 
+/* The service's frontend logs each request, with one exception: if an instance closes its connection without a
+ * response, HAProxy closes a reused client connection silently, so that the client retries. That client is the
+ * ingress, which responds with 502. So it logs the requests for which it has received no response. */
+#define UNANSWERED_FORMAT                                                                          \
+    "  log-format \"- %b <NOSRV> %ST %ts 0 - us 0 0 _in\"\n  error-log-format -\n"                 \
+    "  option dontlognull\n  http-request set-log-level silent\n"
+#define UNANSWERED_RULES "  http-request set-log-level info\n  http-response set-log-level silent\n"
+
 /* ---- settings and health ---- */
 
 bool haproxy_ingress_take(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s)
@@ -307,9 +315,9 @@ void haproxy_entry(struct buf *out, struct mesh *m, const struct haproxy_entry *
     }
     if (n > 1)
         qsort(list, n, sizeof(*list), by_path);
-    buf_str(out, FRONTEND "  mode http\n  no log\n");
+    buf_str(out, FRONTEND "  mode http\n");
     write_binds(out, entry);
-    buf_str(out, HEALTH NAME);
+    buf_str(out, UNANSWERED_FORMAT HEALTH NAME);
     haproxy_https_challenge(out, &m->https);
     write_wildcards(out, list, n);
     haproxy_forwarded_rules(out, m->ingress.trusted.len > 0);
@@ -326,6 +334,7 @@ void haproxy_entry(struct buf *out, struct mesh *m, const struct haproxy_entry *
         write_backend(out, list[i]);
         if (m->https.configured && !list[i]->spec.no_redirect)
             buf_str(out, HAPROXY_REDIRECT);
+        buf_str(out, UNANSWERED_RULES);
     }
     arena_deinit(&mem);
 }

@@ -4,8 +4,9 @@
 
 #include <string.h>
 
-#define SERVER_ERRORS 500u
-#define US_PER_MS     1000u
+#define SERVER_ERRORS   500u
+#define US_PER_MS       1000u
+#define INGRESS_BACKEND ".to."
 
 static struct bytes next_part(struct bytes *rest, char separator)
 {
@@ -63,6 +64,18 @@ static enum request_origin origin_of(struct bytes caller)
     return bytes_starts(caller, bytes_str("_in")) ? REQUEST_OUTSIDE : REQUEST_INSIDE;
 }
 
+/* A line of the ingress, whose backend is `by`: see haproxy_ingress.c. */
+static int read_unanswered(struct request *ret, struct bytes by, struct bytes code)
+{
+    size_t skip = strlen(INGRESS_BACKEND);
+
+    if (!bytes_starts(ret->state, bytes_str("S")) || !read_number(code, &ret->status))
+        return REQUEST_BAD; /* the client gave up, which the service's frontend logs */
+    ret->service = ret->by = bytes_of(by.data + skip, by.len - skip);
+    ret->end = REQUEST_FAILED;
+    return 0;
+}
+
 int request_read(struct request *ret, struct bytes line)
 {
     struct bytes service = next_word(&line), by = next_word(&line);
@@ -74,6 +87,8 @@ int request_read(struct request *ret, struct bytes line)
     uint32_t status = 0, queued_ms = 0;
 
     *ret = (struct request){.state = state, .origin = origin_of(caller)};
+    if (bytes_starts(by, bytes_str(INGRESS_BACKEND)))
+        return read_unanswered(ret, by, code);
     if (line.len && line.data[0] != '-')
         ret->span = line;
     const uint8_t *dot = by.len ? memchr(by.data, '.', by.len) : NULL;

@@ -41,7 +41,7 @@ struct request {
 };
 
 enum {
-    REQUEST_BAD = 1, /* it is none of these lines */
+    REQUEST_BAD = 1, /* it is none of these lines, or one that must not be counted */
     REQUEST_HANDED_ON =
         2, /* to the worker that replaced its own, which logs it too: it counts only as a span */
 };

@@ -54,7 +54,7 @@ static uint32_t lines_since(struct mesh_numbers *n, uint32_t number)
 
     if (known && behind < LOST_MAX)
         return 0; /* it was taken for lost */
-    n->number = number;
+    n->number = number ? number : n->number;
     return known && ahead < LOST_MAX ? ahead : 1;
 }
 

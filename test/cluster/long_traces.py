@@ -169,6 +169,23 @@ def requests_are_counted(lab):
         check_with_promtool(metrics_text(peer))
 
 
+def dropped_requests_are_counted(lab):
+    """Each 502 for a connection that the instance has closed counts once, and the ingress's own responses do not count."""
+    def counts():
+        with lab.inside(lab.peers[0]):
+            now = samples(lab.peers[0])
+        return [now.get(series("kith_ingress_errors_total", service="shop"), 0),
+                *(now.get(series("kith_ingress_requests_total", service="shop", **{"class": kind}), 0) for kind in ("5xx", "2xx"))]
+
+    before = counts()
+    for _ in range(8):
+        get(lab, "/")  # so that the next request reuses its connections
+        with lab.inside(lab.peers[1]):
+            expect("a dropped request", request(lab.peers[0].addr, "/drop", [("Host", "shop.example")])[0] // 100, 5)
+            expect("an unknown name", request(lab.peers[0].addr, "/", [("Host", "other.example")])[0], 404)
+    wait("eight of each", lambda: expect("counts", counts(), [count + 8 for count in before]) is None, 60)
+
+
 def deploy(lab, modules):
     # The services do not run as root, and may not be able to enter the checkout.
     shutil.copytree(os.path.join(modules, "node_modules"), os.path.join(lab.folder, "node_modules"),
@@ -197,7 +214,7 @@ def main():
             deploy(lab, modules)
             return story(*on(lab, without_tracing_a_header_passes, one_trace_has_the_right_parents, a_failure_marks_its_span,
                              an_invalid_parent_starts_a_trace, sampling_follows_the_parent, spans_wait_for_the_receiver,
-                             requests_are_counted))
+                             requests_are_counted, dropped_requests_are_counted))
 
 
 if __name__ == "__main__":

@@ -15,7 +15,9 @@ new HttpInstrumentation().enable();
 const http = require('http');  // after the instrumentation, which patches it
 
 http.createServer((request, response) => {
-  if (request.url.startsWith('/checkout') && process.env.NEXT)
+  if (request.url === '/drop')
+    request.socket.destroy();
+  else if (request.url.startsWith('/checkout') && process.env.NEXT)
     http.get(process.env.NEXT + request.url, {agent: false}, next => next.pipe(response));
   else
     response.writeHead(request.url === '/broken' ? 500 : 200).end(JSON.stringify(request.headers));

@@ -45,6 +45,22 @@ static void who_is_to_blame(void **state)
     assert_int_equal(end_of("db db " SERVER " 0 SC 3 99 ms 0"), REQUEST_FAILED);
 }
 
+static void the_ingress_reports_a_request_without_a_response(void **state)
+{
+    (void)state;
+    struct request r;
+
+    assert_int_equal(request_read(&r, bytes_str("- .to.web <NOSRV> 502 SH 0 - us 0 0 _in")), 0);
+    assert_true(bytes_equal_str(r.service, "web"));
+    assert_int_equal(r.status, 502);
+    assert_int_equal(r.end, REQUEST_FAILED);
+    assert_int_equal(r.origin, REQUEST_OUTSIDE);
+    assert_true(ulid_is_zero(&r.server) && !r.timed && !r.span.len);
+    assert_int_equal(request_read(&r, bytes_str("- .to.web <NOSRV> -1 CH 0 - us 0 0 _in")),
+                     REQUEST_BAD);
+    assert_int_equal(request_read(&r, bytes_str("-")), REQUEST_BAD);
+}
+
 static void what_is_no_such_line_is_passed_over(void **state)
 {
     (void)state;
@@ -89,6 +105,7 @@ int main(void)
         cmocka_unit_test(a_line_says_who_answered_and_how),
         cmocka_unit_test(who_is_to_blame),
         cmocka_unit_test(a_sampled_request_has_a_span),
+        cmocka_unit_test(the_ingress_reports_a_request_without_a_response),
         cmocka_unit_test(what_is_no_such_line_is_passed_over),
     };
 
