@@ -25,7 +25,8 @@ static const struct logs *request_from_host(struct connection *conn, struct log_
         return NULL;
     if (a.result == KITH_CLIENT_TIMEOUT) {
         (void)kith_failed_with("timeout",
-                               "the host did not respond in time to a request for output");
+                               BYTES_FMT " did not respond in time to a request for output",
+                               BYTES_ARG(f->host.len ? f->host : bytes_str("the host")));
         return NULL;
     }
     /* This waits for a busy host, and reports the error. */

@@ -11,6 +11,7 @@
     (UINT64_C(2) * LOG_RECORD_TEXT_MAX) /* read at a time when searching backwards */
 #define RECORDS_MAX LOG_PAGE_RECORDS_MAX_ITEMS
 #define STAMP_ROOM  sizeof(struct rfc3339)
+#define ESCAPE      0x1b
 
 struct search {
     const struct effect_read_log *request;
@@ -99,6 +100,36 @@ static bool is_of_stream(enum log_stream wanted, enum log_stream stream)
            (stream == LOG_STREAM_KITH && wanted == LOG_STREAM_STDERR);
 }
 
+/* The length of the control sequence (ECMA-48, 5.4) that the text begins with, or 0. */
+static size_t control_sequence_len(const uint8_t *text, size_t len)
+{
+    size_t at = 2;
+
+    if (len < at || text[0] != ESCAPE || text[1] != '[')
+        return 0;
+    while (at < len && text[at] >= ' ' && text[at] < '@')
+        at++;
+    return at < len && text[at] >= '@' && text[at] <= '~' ? at + 1 : 0;
+}
+
+/* As regex_find(). A line also matches as it looks without its colours. */
+static int find_in_line(const struct regex *pattern, struct bytes line)
+{
+    int found = regex_find(pattern, line, LOG_SEARCH_LINE_STEPS);
+    struct buf plain = {0};
+
+    if (found != 0 || !line.len || !memchr(line.data, ESCAPE, line.len))
+        return found;
+    for (size_t at = 0, skip; at < line.len; at += skip ? skip : 1) {
+        skip = control_sequence_len(line.data + at, line.len - at);
+        if (!skip)
+            buf_byte(&plain, line.data[at]);
+    }
+    found = regex_find(pattern, buf_bytes(&plain), LOG_SEARCH_LINE_STEPS);
+    buf_deinit(&plain);
+    return found;
+}
+
 static bool is_selected(struct search *s, const struct log_record *r)
 {
     bool exact_time = r->stream != LOG_STREAM_COMBINED;
@@ -109,7 +140,7 @@ static bool is_selected(struct search *s, const struct log_record *r)
         (exact_time && r->time_ms < s->request->since_ms) ||
         (s->query->until_ms && r->time_ms > s->query->until_ms))
         return false;
-    int found = s->pattern ? regex_find(s->pattern, r->text, LOG_SEARCH_LINE_STEPS) : 1;
+    int found = s->pattern ? find_in_line(s->pattern, r->text) : 1;
 
     if (found < 0) {
         s->answer->why = bytes_str("the expression takes too many steps on one line: simplify it");

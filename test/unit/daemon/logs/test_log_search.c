@@ -17,6 +17,8 @@ struct printed {
 
 static void print_lines(const char *run, struct rng *rng, uint64_t size, struct printed *lines)
 {
+    static const char *const marked[] = {"needle", "\033[1;31mnee\033[0mdle\033[K", "\033[needle"};
+    static const char *const others[] = {"", "nee\033dle", "\033[31"};
     struct outlog *o = stored_open(run, 1, &(struct run_source){.logs.size_bytes = size});
     struct printed at = {.at_ms = STORED_T0};
     struct buf line = {0};
@@ -27,7 +29,7 @@ static void print_lines(const char *run, struct rng *rng, uint64_t size, struct 
         at.marked = rng_below(rng, 7) == 0;
         buf_reset(&line);
         buf_printf(&line, "%*s\n", (int)rng_below(rng, rng_below(rng, 500) ? 100 : 30000),
-                   at.marked ? "needle" : "");
+                   (at.marked ? marked : others)[i % 3]);
         outlog_write(o, at.stream, buf_bytes(&line), at.at_ms);
         lines[i] = at;
     }
