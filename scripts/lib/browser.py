@@ -93,7 +93,8 @@ class Browser:
         try:
             wait("the page to show %r" % words, lambda: words in self.text(), seconds, poll_s=0.05)
         except Failed as e:
-            raise Failed("%s; it shows: %s" % (e, self.text()[:1500])) from e
+            shown = self.run("return ([...document.querySelectorAll('dialog[open]')].pop() || document.body).innerText")
+            raise Failed("%s; it shows: %s" % (e, shown[:1500])) from e
 
     def find(self, role: str, name: str) -> Any:
         """A button, link or field by the name that a screen reader says, in the dialog where there is one."""
@@ -118,6 +119,11 @@ class Browser:
             except WebDriverException as e:
                 raise Failed(str(e).splitlines()[0]) from e
         wait("a click on %s %r" % (role, name), once, PATIENCE_S)
+
+    def fill(self, field: Any, text: str) -> None:
+        """Types over the field's text. WebDriver's clear() sends no input event, so a redraw would undo it."""
+        from selenium.webdriver.common.keys import Keys
+        field.send_keys(Keys.CONTROL, "a", Keys.NULL, text)
 
     def keys(self, *keys: str) -> None:
         """Typed at whatever has the focus."""

@@ -12,6 +12,7 @@ import re
 import shutil
 import sys
 import threading
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from browser import WIDTHS, Browser, axe, eventually  # noqa: E402
@@ -116,8 +117,7 @@ def sign_in(cluster, b, do):
     b.find("field", "Token").send_keys(token(peer)[:-1])
     do("button", "Sign in")
     b.sees("this is neither a token of this cluster")
-    b.find("field", "Token").clear()
-    b.find("field", "Token").send_keys(token(peer))
+    b.fill(b.find("field", "Token"), token(peer))
     do("button", "Sign in")
     b.sees("Sign out")
     expect("what scripts read of the cookie", b.run("return document.cookie"), "")
@@ -326,12 +326,10 @@ def rules_are_changed_and_receivers_kept(cluster, b):
     expect("the file that the command line shows", peer.kith("alerts", "rules", "--file"), text)
     if "{name: chat, kept: true}" not in text or "secret" in text:
         raise Failed("the file says %r" % text)
-    field.clear()
-    field.send_keys(text.replace("cpu > 101", "cpux > 102"))
+    b.fill(field, text.replace("cpu > 101", "cpux > 102"))
     b.click("button", "Apply")
     b.sees("there is no metric host/cpux")
-    field.clear()
-    field.send_keys(text.replace("cpu > 101", "cpu > 102"))
+    b.fill(field, text.replace("cpu > 101", "cpu > 102"))
     b.click("button", "Apply")
     b.sees("host/cpu > 102 %")
     expect("who is told", peer.kith("alerts", "rules", check=False).stderr.strip(), "notifying chat, at 127.9.1.250:9")
@@ -386,20 +384,17 @@ def a_specification_is_changed_with_the_difference_in_sight(cluster, b):
     text = field.get_property("value")
     apply(peer, text)
     expect("the specification after its own file was applied", service(peer, "web")["spec_id"], before)
-    field.clear()
-    field.send_keys(text.replace("count: 2", "count: many\nneeed: [api]"))
+    b.fill(field, text.replace("count: 2", "count: many\nneeed: [api]"))
     b.sees("+ count: many")
     b.click("button", "Apply")
     b.sees("    | count: many\n")
     expect("web's count", service(peer, "web")["count"], 2)
-    field.clear()
-    field.send_keys(text.replace("service: web", "service: wbe"))
+    b.fill(field, text.replace("service: web", "service: wbe"))
     b.click("button", "Apply")
     b.sees("This creates wbe as an additional service")
     b.find("button", "Create wbe")
     expect("services", [s["name"] for s in peer.ask("services") if s["name"] == "wbe"], [])
-    field.clear()
-    field.send_keys(text.replace("count: 2", "count: 1"))
+    b.fill(field, text.replace("count: 2", "count: 1"))
     b.click("button", "Apply")
     wait("web has 1", lambda: service(peer, "web")["count"] == 1, 30)
     well(b)
@@ -643,11 +638,10 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
 
 def logs_are_searched(cluster, b):
     """Over two services, one of them removed, by text, stream and time; a gap and a wrong expression are named."""
-    from selenium.webdriver.common.keys import Keys
     peer = cluster.peers[0]
     apply(peer, """
 service: gone
-run: {exec: [sh, -c, "echo 'paid 1+1'; echo declined >&2; exec sleep 1000"]}
+run: {exec: [sh, -c, "echo 'paid 1+1'; seq -s '' 1400; echo declined >&2; exec sleep 1000"]}
 ---
 service: chatty
 logs: {size: 64KiB}
@@ -658,7 +652,7 @@ run: {exec: [sh, -c, "seq -f 'line %%g %s' 3000; echo paid twice; exec sleep 100
 
     def search(**fields):
         for label, text in fields.items():
-            b.find("field", label).send_keys(Keys.CONTROL, "a", Keys.NULL, text)  # clear() is no input, so a redraw undoes it
+            b.fill(b.find("field", label), text)
         b.click("button", "Search")
 
     def shows(*wanted):
@@ -668,6 +662,8 @@ run: {exec: [sh, -c, "seq -f 'line %%g %s' 3000; echo paid twice; exec sleep 100
     b.open(ui(peer, "services/chatty"))
     b.click("link", "Search its logs")
     b.sees("The newest 500 lines")
+    expect("the newest line is in view", b.run("""const bottom = (what) => document.querySelector(what).getBoundingClientRect().bottom;
+        return bottom(".log-lines li:last-child") <= bottom(".log-view") + 1;"""), True)
     b.click("button", "Show older lines")
     b.sees("they exceeded the retention")
     search(Services="gone, chatty", Matching=r"paid (1\+1|twice)")
@@ -675,6 +671,16 @@ run: {exec: [sh, -c, "seq -f 'line %%g %s' 3000; echo paid twice; exec sleep 100
     b.sees("(exited)")
     search(Until="1h")
     shows()
+    search(Since="1d", Until="now")
+    shows("paid 1+1", "paid twice")
+    search(Since="1m", Until="1h")
+    b.sees("until is earlier than since")
+    search(Since="2026-02-31 10:00", Until="now")
+    b.sees("since: expected a time")
+    b.problems()  # the refused requests
+    search(Since="2020-01-01", Until=str(int(time.time()) + 60), Matching="13991400$")
+    b.click("button", "Show 493 more characters")
+    shows("".join(map(str, range(1, 1401))))
     b.open(ui(peer, "logs?services=gone&stream=stderr&since=1h"))
     shows("declined")
     well(b)

@@ -2,6 +2,7 @@
 #include "api/v1/native.h"
 #include "api/v1/native_ask.h"
 #include "os/clock.h"
+#include "spec/units.h"
 #include "view/rfc3339.h"
 #include "view/view_logs.h"
 #include "wire/text.h"
@@ -124,7 +125,7 @@ static bool read_time(struct exchange *x, const char *name, int64_t *ret_ms)
 
     if (!text.len)
         return true;
-    if (read_duration(text, &age_us) == 0)
+    if (units_duration_us(text, &age_us) == 0 || read_duration(text, &age_us) == 0)
         *ret_ms = (clock_wall_us() - age_us) / KITH_MS;
     else if (!rfc3339_read(arena_str(&x->mem, text), ret_ms))
         *ret_ms = 0;
@@ -162,6 +163,10 @@ void native_log_lines(struct exchange *x)
         !native_number(x, "last", UINT32_MAX, &last) || !read_time(x, "since", &request.since_ms) ||
         !read_time(x, "until", &query.until_ms) || !read_choices(x, &request, &query))
         return;
+    if (query.until_ms && query.until_ms < request.since_ms) {
+        answer_error(x, 400, "bad_request", "until is earlier than since");
+        return;
+    }
     query.last = (uint32_t)last;
     query.exact = !request.since_ms; /* an offset other than 0 is always exact */
     native_ask(x, WIRE_GET_LOGS, &request, show_lines);

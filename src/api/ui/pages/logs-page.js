@@ -19,13 +19,27 @@ let current = {address: "", signed_in: false, limit: STEP, result: null, error: 
 /** @type {Record<string, string>} */
 let typed = {};
 
+/** The keys of the long lines that are shown whole. */
+const expanded = new Set();
+
 /**
- * A date and time without an offset is the browser's local time. The host reads ages, and refuses the rest.
+ * NaN for a day that its month lacks, which Date.parse() would move into the next month.
+ * @param {string} day
+ * @param {string} [time]
+ */
+function parseDate(day, time = "00:00") {
+    const exists = new Date(`${day}T00:00Z`).getUTCDate() === Number(day.slice(-2));
+    return exists ? Date.parse(`${day}T${time}`) : NaN;
+}
+
+/**
+ * The forms of `kith logs`. A date without an offset is the browser's local time. The host reads ages, and refuses the rest.
  * @param {string} text
  */
 function timeOf(text) {
-    const ms = /^\d{4}-\d\d-\d\d[ T]\d/.test(text) ? Date.parse(text.replace(" ", "T")) : NaN;
-    return Number.isNaN(ms) ? text : new Date(ms).toISOString();
+    const date = /^(\d{4}-\d\d-\d\d)(?:[ T](\d.*))?$/.exec(text);
+    const ms = date ? parseDate(date[1], date[2]) : /^\d{9,10}(\.\d+)?$/.test(text) ? 1000 * Number(text) : NaN;
+    return text === "now" ? "0s" : Number.isNaN(ms) ? text : new Date(ms).toISOString();
 }
 
 /** @param {URLSearchParams} address @param {number} limit */
@@ -34,6 +48,7 @@ async function run(address, limit) {
     const services = [...new Set(names.split(/[\s,]+/).filter(Boolean))];
     /** @type {Search} */
     const search = current = {address: address.toString(), signed_in: session.signed_in, limit, result: null, error: null};
+    expanded.clear();
     try {
         search.result = await searchLogs({services, grep, since: timeOf(since.trim()), until: timeOf(until.trim()), stream, limit}, () => current === search);
     } catch (error) {
@@ -79,13 +94,19 @@ function localTime(time) {
 /** @param {import("./log-search.js").Line} line */
 function row(line) {
     const {source} = line;
-    const text = withoutColours(line.text);
-    return h("li", {key: `${source.instance} ${line.offset}`, class: line.gap ? "gap" : line.stream},
+    const key = `${source.instance} ${line.offset}`;
+    const text = withoutColours(line.text).replace(/\r(?!$)/g, "␍");
+    const hidden = expanded.has(key) ? 0 : Math.max(0, text.length - LINE_CHARACTERS);
+    const expand = () => {
+        expanded.add(key);
+        draw();
+    };
+    return h("li", {key, class: line.gap ? "gap" : line.stream},
         h("time", {class: "quiet", datetime: line.time}, localTime(line.time)), " ",
         h("span", {class: "quiet", title: source.instance}, said(`${source.service}/${source.slot} ${source.node_name}`), source.running ? null : " (exited)",
             line.stream === "stderr" ? " stderr" : null), " ",
-        said(text.slice(0, LINE_CHARACTERS), "text"),
-        text.length > LINE_CHARACTERS ? h("span", {class: "quiet"}, ` … and ${count(text.length - LINE_CHARACTERS, "more character")}`) : null);
+        said(text.slice(0, text.length - hidden), "text"),
+        hidden ? [" ", button(`Show ${count(hidden, "more character")}`, expand)] : null);
 }
 
 /** @param {URLSearchParams} address */
@@ -97,10 +118,12 @@ function results(address) {
         void run(address, limit + STEP);
         draw();
     }) : h("span", {class: "quiet"}, "For older lines, narrow the search or use kith logs.");
+    const lines = h("div", {class: "log-view", tabindex: "0", role: "region", "aria-label": "Lines"},
+        h("ol", {class: "log-lines mono"}, result.lines.map(row)));
     return [
         result.warnings.map((text) => h("p", {class: "banner", role: "status"}, said(text))),
         panel(`${result.older ? "The newest " : ""}${count(result.lines.length, "line")}`,
-            result.lines.length ? h("ol", {class: "log-lines mono"}, result.lines.map(row)) : empty("No line matches."), result.older ? older : null),
+            result.lines.length ? lines : empty("No line matches."), result.older ? older : null),
     ];
 }
 

@@ -99,8 +99,8 @@ export async function signInByLink() {
     keepKey("");
     try {
         await enter(decodeURIComponent(match[1]));
-    } catch {
-        openSignIn();
+    } catch (error) {
+        openSignIn(undefined, /** @type {Error} */ (error).message);
     }
 }
 

@@ -248,7 +248,8 @@ export function open() {
     };
     source.onerror = () => {
         link.live = false;
-        seen(-1);
+        if (session.signed_in || session.reads) /* otherwise the host has refused the stream */
+            seen(-1);
         draw();
         close();
         retry = window.setTimeout(open, RETRY_MS);
@@ -277,6 +278,8 @@ export async function renewSession() {
     try {
         Object.assign(session, await readSession());
         lapse.is = lapse.is && !session.signed_in;
+        if (!session.signed_in && !session.reads)
+            seen(0); /* no later request succeeds that would show it */
         await readChoices(session.signed_in);
     } catch {
         seen(-1);
