@@ -69,12 +69,33 @@ static bool is_mine(const struct look *l, const struct alert *one)
 
 /* ---- what is there ---- */
 
+/* Whether an alert whose condition is false here is over. After a takeover, that normally takes EVALUATOR_SURE. But a
+ * healed partition brings the other side's outdated alerts, which must end before they are sent. */
+static bool is_resolved(const struct look *l, const struct alert *one)
+{
+    struct bytes series = one->row.series;
+    struct arena mem = {0};
+    bool was_sent =
+        state_get(l->t->state, TABLE_ID_ALERT, alert_key(ALERT_PREFIX_TOLD, one->id, &mem));
+    bool of_member = bytes_starts(series, bytes_str("member/"));
+    bool of_workload =
+        bytes_starts(series, bytes_str("service/")) || bytes_starts(series, bytes_str("volume/"));
+
+    arena_deinit(&mem);
+    if (of_workload && one->row.since_ms < l->a->minority_ms)
+        return false;
+    if ((of_member || (of_workload && !was_sent)) &&
+        l->t->now_us - l->a->steady_us >= EVALUATOR_SURE)
+        return true;
+    return evaluator_is_sure(&l->a->judge, one->id, l->t->now_us);
+}
+
 static void look_at_lasting(const struct look *l, struct alert *one)
 {
     int64_t now_ms = l->t->wall_us / KITH_MS;
 
     if (!find(l, one->id)) {
-        if (!evaluator_is_sure(&l->a->judge, one->id, l->t->now_us))
+        if (!is_resolved(l, one))
             return;
         one->row.over_ms = now_ms;
         write_row(l, one, ALERTS_OVER);
@@ -231,6 +252,10 @@ static void look(struct alerts *a, struct context *c, struct turn *t)
     uint32_t figures_n, left;
     const struct metric_value *figures = facts_now(&a->facts, c, t, &l.mem, &figures_n);
 
+    if (!facts_is_minority(&c->catalog))
+        a->minority_ms = 0;
+    else if (!a->minority_ms)
+        a->minority_ms = t->wall_us / KITH_MS;
     l.rows = alert_rows(t->state, &l.mem, &l.rows_n);
     take_over(&l);
     l.found = evaluator_step(&a->judge, a->rules.rules, a->rules.rules_n, figures, figures_n,
@@ -253,6 +278,8 @@ void alerts_look(struct alerts *a, struct context *c, struct turn *t)
         a->next_us = c->started_us + ALERTS_FIRST;
     if (t->now_us < a->next_us)
         return;
+    if (!a->steady_us || t->now_us > a->next_us + ALERTS_STEP)
+        a->steady_us = t->now_us;
     a->next_us = t->now_us + ALERTS_STEP;
     if (c->leaving || c->halting || members_feature(c->catalog.members) < FEATURE_ALERTS)
         return;

@@ -5,6 +5,9 @@
  * state that it coordinates (facts.h), and writes new and resolved alerts as rows (alert_rows.h). receivers.h sends the
  * notifications.
  *
+ * A host without a majority does not resolve an alert about a service or volume that began before it lost the
+ * majority, because the other side of a partition may still have the problem.
+ *
  * At most ALERTS_MAX are kept. When many fire together, each host writes its share of the free places, the most severe
  * first, and counts the rest. If the limit is exceeded after a partition heals, the writers withdraw the excess.
  */
@@ -28,6 +31,8 @@ struct alerts { /* a zeroed one is valid and empty */
     struct receivers receivers;
     uint32_t more; /* told of them last */
     kith_time next_us;
+    kith_time steady_us; /* since when this host has evaluated without a pause */
+    int64_t minority_ms; /* wall clock: since when it has seen no majority; 0: it sees one */
 };
 
 void alerts_deinit(struct alerts *a);

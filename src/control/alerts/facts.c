@@ -336,10 +336,15 @@ static void tell_receivers(struct gathering *g, const struct catalog *c, const s
     rules_deinit(&set);
 }
 
+bool facts_is_minority(const struct catalog *c)
+{
+    return c->voters.n && !quorum_lives(quorum_of(c));
+}
+
 /* One host of each side of a partition reports it. */
 static bool lacks_majority(const struct catalog *c)
 {
-    return c->voters.n && place_coordinates(c, &cluster) && !quorum_lives(quorum_of(c));
+    return place_coordinates(c, &cluster) && facts_is_minority(c);
 }
 
 static bool speaks_for_bus(const struct context *c)

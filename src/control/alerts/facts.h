@@ -30,6 +30,9 @@ void facts_add(struct facts *f, const struct metric_value *figures, uint32_t n);
 const struct metric_value *facts_now(const struct facts *f, const struct context *c,
                                      const struct turn *t, struct arena *mem, uint32_t *ret_n);
 
+/* Whether the cluster has voters, and this host sees no majority of them. */
+bool facts_is_minority(const struct catalog *c);
+
 /* Whether this host judges such a series, of this node when it is its own (evaluator.h), and can do it now. */
 bool facts_judges(const struct facts *f, const struct context *c, const struct turn *t,
                   struct bytes series, const struct ulid *node);

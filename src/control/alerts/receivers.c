@@ -234,7 +234,8 @@ static void send(struct receivers *n, struct receiver *r, const struct alert_rec
 
     r->sent.items = news->list.count ? mem_alloc(news->list.count * sizeof(*r->sent.items)) : NULL;
     for (uint32_t i = 0; i < news->list.count; i++) {
-        if (!was_seen(&r->seen, &news->list.items[i]))
+        if (!was_seen(&r->seen, &news->list.items[i]) ||
+            (!news->list.items[i].over && t->now_us < n->settled_us))
             continue;
         infos[list.alerts_n++] = news->infos[i];
         r->sent.items[r->sent.count++] = news->list.items[i];
@@ -295,6 +296,11 @@ static void step(struct receivers *n, const struct rule_set *rules, uint32_t ind
 void receivers_step(struct receivers *n, const struct rule_set *rules, struct context *c,
                     struct turn *t)
 {
+    size_t dead = members_dead(c->catalog.members);
+
+    if (dead < n->dead && (!n->settled_us || t->now_us >= n->settled_us + RECEIVERS_SETTLE_APART))
+        n->settled_us = t->now_us + RECEIVERS_SETTLE;
+    n->dead = dead;
     for (uint32_t i = 0; i < rules->receivers_n && i < RECEIVERS_MAX; i++)
         step(n, rules, i, c, t);
 }

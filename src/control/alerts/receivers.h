@@ -16,6 +16,9 @@
  * The senders for different receivers share an alert's row, and of two concurrent writes one is lost. So for
  * RECEIVERS_RECHECK a sender looks for its record in each pass, and writes it again if it is gone.
  *
+ * When a dead host returns, new alerts wait for RECEIVERS_SETTLE, so that those which the end of a partition has
+ * outdated can resolve first. That happens at most once in RECEIVERS_SETTLE_APART, or a flapping host would block them.
+ *
  * Each side of a partition that reaches the receiver sends once. If a sender exits between the receiver's response and
  * its own disk write, the next one sends the notification again.
  */
@@ -23,10 +26,12 @@
 #include "state/turn.h"
 #include "wire/gen/alert.h"
 
-#define RECEIVERS_MAX       ALERT_RULES_RECEIVERS_MAX_ITEMS
-#define RECEIVERS_RETRY_MIN (5 * KITH_SEC)
-#define RECEIVERS_RETRY_MAX (1 * KITH_MIN)
-#define RECEIVERS_RESEND    (30 * KITH_SEC)
+#define RECEIVERS_MAX          ALERT_RULES_RECEIVERS_MAX_ITEMS
+#define RECEIVERS_RETRY_MIN    (5 * KITH_SEC)
+#define RECEIVERS_RETRY_MAX    (1 * KITH_MIN)
+#define RECEIVERS_RESEND       (30 * KITH_SEC)
+#define RECEIVERS_SETTLE       (15 * KITH_SEC)
+#define RECEIVERS_SETTLE_APART (1 * KITH_MIN)
 #define RECEIVERS_RECHECK                                                                          \
     (1 * KITH_MIN) /* a pass for each receiver, since one write wins in each */
 #define RECEIVERS_TIMEOUT (2 * KITH_MIN) /* for the shell's answer */
@@ -58,6 +63,8 @@ struct receiver {
 struct receivers { /* a zeroed one is valid and empty */
     struct receiver items[RECEIVERS_MAX];
     uint64_t last;
+    size_t dead;          /* hosts, at the last pass */
+    kith_time settled_us; /* no new alert is sent before */
 };
 
 void receivers_deinit(struct receivers *n);

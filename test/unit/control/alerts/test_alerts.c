@@ -429,6 +429,69 @@ static void test_an_alert_keeps_its_beginning_whoever_judges_it(void **state)
     world_free(w);
 }
 
+static void end_isolation(struct world *w, unsigned node)
+{
+    for (unsigned k = 0; k < w->nodes_n; k++) {
+        if (k != node)
+            world_heal(w, node, k);
+    }
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        world_revive(w, k);
+}
+
+/* For each host, and each moment in the hosts' passes. */
+static void test_what_an_isolated_host_could_not_send_is_dropped_when_it_returns(void **state)
+{
+    (void)state;
+    for (unsigned round = 0; round < 15; round++) {
+        struct world *w = world_new(3);
+        unsigned node = round % 3;
+
+        put_rules(w, NULL, 0);
+        pass(w, KITH_MIN);
+        w->nodes[node].unheard = true;
+        world_isolate(w, node);
+        pass(w, (90 + round) * KITH_SEC);
+        assert_int_equal(said(w, "alert host-gone"), 1);
+        unsigned sent = said(w, "alert ");
+
+        end_isolation(w, node);
+        pass(w, KITH_SEC); /* until it has heard of the others, its alerts are true for it */
+        w->nodes[node].unheard = false;
+        pass(w, 15 * KITH_SEC);
+        assert_int_equal(begun(w, "host-gone"), 0);
+        pass(w, 2 * KITH_MIN);
+        assert_int_equal(said(w, "alert "), sent);
+        assert_int_equal(said(w, "over host-gone"), 1);
+        world_free(w);
+    }
+}
+
+static void test_a_minority_does_not_resolve_an_earlier_alert_about_a_service(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec web = world_spec("web", 1, NULL);
+
+    put_rules(w, NULL, 0);
+    world_trait(w, "web", TRAIT_SICK);
+    world_apply(w, 0, &web, 1);
+    until(w, said(w, "alert service-short"), 5 * KITH_MIN);
+    unsigned node = world_running_on(w, 0, "web") ? 1 : 0;
+
+    for (unsigned k = 0; k < 3; k++) /* only the minority's notifications count */
+        w->nodes[k].unheard = k != node;
+    world_isolate(w, node);
+    world_trait(w, "web", 0);
+    until(w, world_healthy(w, node, "web"), 2 * KITH_MIN);
+    pass(w, 2 * KITH_MIN);
+    assert_int_equal(said(w, "over service-short"), 0);
+    set_unheard(w, false);
+    end_isolation(w, node);
+    until(w, said(w, "over service-short"), 2 * KITH_MIN);
+    world_free(w);
+}
+
 /* What a host measures first after a start may not say yet what an alert is about. */
 static void tell_filling(struct world *w, uint64_t value, kith_time for_us)
 {
@@ -802,6 +865,8 @@ int main(void)
         cmocka_unit_test(test_a_team_on_the_shared_user_is_an_alert),
         cmocka_unit_test(test_a_trial_that_was_withdrawn_is_told),
         cmocka_unit_test(test_an_alert_keeps_its_beginning_whoever_judges_it),
+        cmocka_unit_test(test_what_an_isolated_host_could_not_send_is_dropped_when_it_returns),
+        cmocka_unit_test(test_a_minority_does_not_resolve_an_earlier_alert_about_a_service),
         cmocka_unit_test(test_an_own_alert_outlasts_a_restart_of_its_host),
         cmocka_unit_test(test_of_ten_thousand_in_a_cut_cluster_a_thousand_are_kept_and_told_once),
         cmocka_unit_test(test_an_id_consists_of_hexadecimal_digits),
