@@ -1,5 +1,7 @@
 #include "base/url.h"
 
+#include "base/ascii.h"
+
 #include <string.h>
 
 /* The offset of the first of these characters at or after `from`; the length if there is none. */
@@ -30,6 +32,27 @@ struct bytes url_redact(struct bytes url, struct arena *mem)
     if (rest.len)
         memcpy(text + scheme.len, rest.data, rest.len);
     return bytes_of(text, scheme.len + rest.len);
+}
+
+bool url_has_host(struct bytes url)
+{
+    size_t host = find_any(url, 0, "/") + strlen("//"), end = find_any(url, host, "/?#");
+    uint64_t port;
+
+    if (host >= url.len)
+        return false;
+    for (size_t at = host; at < end; at++)
+        host = url.data[at] == '@' ? at + 1 : host;
+    struct bytes rest = bytes_of(url.data + host, end - host);
+    size_t colon =
+        find_any(rest, rest.len && rest.data[0] == '[' ? find_any(rest, 0, "]") : 0, ":");
+
+    if (colon == 0 || find_any(rest, 0, ",") < rest.len)
+        return false;
+    return colon + 1 >= rest.len ||
+           (ascii_read_number(bytes_of(rest.data + colon + 1, rest.len - colon - 1), UINT16_MAX,
+                              &port) &&
+            port);
 }
 
 void hostport_print(struct buf *out, struct bytes host, uint32_t port)

@@ -1,5 +1,6 @@
 #include "spec/alert_file.h"
 
+#include "base/url.h"
 #include "spec/alert_when.h"
 #include "spec/map_file.h"
 #include "spec/yaml_write.h"
@@ -138,6 +139,13 @@ static void check_receiver(struct schema_context *c, const struct yaml_node *map
         spec_error(
             c->errors, yaml_get(map, "alertmanager")->at,
             "receivers.alertmanager: must start with http:// or https:// and contain no space, ? or #");
+    const char *key = r->webhook.len ? "webhook" : "alertmanager";
+    struct bytes url = r->webhook.len ? r->webhook : r->alertmanager;
+
+    if (is_url(url) && !url_has_host(url))
+        spec_error(c->errors, yaml_get(map, key)->at,
+                   "receivers.%s: the URL needs one host, and its port must be from 1 to 65535",
+                   key);
     if (r->mail.len && !is_mail(r->mail))
         spec_error(c->errors, yaml_get(map, "mail")->at,
                    "receivers.mail: write one address, NAME@HOST");

@@ -41,11 +41,36 @@ static void test_only_ipv6_with_a_port_needs_brackets(void **state)
     prints("", 80, ":80");
 }
 
+static void a_url_needs_one_host_and_a_possible_port(void **state)
+{
+    (void)state;
+    static const char *const good[] = {
+        "http://a",         "http://a:9093/x:y",      "https://u:p,w@a?b:c",
+        "http://[fd00::1]", "http://[fd00::1]:65535", "http://a:/"};
+    static const char *const bad[] = {"",
+                                      "http:",
+                                      "http://",
+                                      "http:///x",
+                                      "http://u:p@",
+                                      "http://:80",
+                                      "http://a:0",
+                                      "http://a:65536",
+                                      "http://a:9o93",
+                                      "http://a,http://b",
+                                      "http://a:1,http://b:1"};
+
+    for (size_t i = 0; i < sizeof(good) / sizeof(*good); i++)
+        assert_true(url_has_host(bytes_str(good[i])));
+    for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
+        assert_false(url_has_host(bytes_str(bad[i])));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(credentials_and_queries_are_dropped),
         cmocka_unit_test(test_only_ipv6_with_a_port_needs_brackets),
+        cmocka_unit_test(a_url_needs_one_host_and_a_possible_port),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -63,6 +63,8 @@ static void test_what_is_wrong_is_named(void **state)
            "1:13: receivers: each receiver needs one of webhook, mail and alertmanager");
     refuse("receivers: [{name: x, webhook: \"file:///etc/passwd\"}]",
            "1:33: receivers.webhook: must start");
+    refuse("receivers: [{name: x, alertmanager: \"http://am:9o93\"}]",
+           "1:38: receivers.alertmanager: the URL needs one host");
     refuse("receivers: [{name: x, mail: \"-oQ/tmp@x\"}]",
            "1:30: receivers.mail: write one address");
     refuse("receivers: [{name: x, mail: \"a@b, c@d\"}]", "1:30: receivers.mail: write one address");
