@@ -142,11 +142,12 @@ groups:
           description: "`kith backups` shows the age of the last one, and the reason."
 
   # Every host reports the services, jobs, volumes and certificates of the whole cluster. An alert appears once.
+  # Healthy instances are counted by the median, so an isolated host can neither hide an outage nor invent one.
   - name: kith-workloads
     rules:
       - alert: KithServiceDown
         expr: >-
-          max by (service, stack) (kith_service_instances_healthy) == 0
+          quantile by (service, stack) (0.5, kith_service_instances_healthy) == 0
           and max by (service, stack) (kith_service_instances_desired - kith_service_instances_completed) > 0
         for: 2m
         labels: {severity: critical}
@@ -156,8 +157,8 @@ groups:
 
       - alert: KithServiceDegraded
         expr: >-
-          min by (service, stack) (kith_service_instances_desired - kith_service_instances_completed - kith_service_instances_healthy) > 0
-          and max by (service, stack) (kith_service_instances_healthy) > 0
+          quantile by (service, stack) (0.5, kith_service_instances_desired - kith_service_instances_completed - kith_service_instances_healthy) >= 1
+          and quantile by (service, stack) (0.5, kith_service_instances_healthy) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

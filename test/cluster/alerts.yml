@@ -118,6 +118,36 @@ tests:
               description: "`kith why web` shows the reason."
       - {eval_time: 25m, alertname: KithServiceDegraded, exp_alerts: []}
       - {eval_time: 35m, alertname: KithServiceDown, exp_alerts: []}
+  # Host c is isolated. It has started a healthy web of its own, and cannot see db.
+  - interval: 1m
+    input_series:
+      - {series: 'kith_service_instances_desired{instance="a",service="web"}', values: '1x20'}
+      - {series: 'kith_service_instances_healthy{instance="a",service="web"}', values: '0x20'}
+      - {series: 'kith_service_instances_completed{instance="a",service="web"}', values: '0x20'}
+      - {series: 'kith_service_instances_desired{instance="b",service="web"}', values: '1x20'}
+      - {series: 'kith_service_instances_healthy{instance="b",service="web"}', values: '0x20'}
+      - {series: 'kith_service_instances_completed{instance="b",service="web"}', values: '0x20'}
+      - {series: 'kith_service_instances_desired{instance="c",service="web"}', values: '1x20'}
+      - {series: 'kith_service_instances_healthy{instance="c",service="web"}', values: '1x20'}
+      - {series: 'kith_service_instances_completed{instance="c",service="web"}', values: '0x20'}
+      - {series: 'kith_service_instances_desired{instance="a",service="db"}', values: '1x20'}
+      - {series: 'kith_service_instances_healthy{instance="a",service="db"}', values: '1x20'}
+      - {series: 'kith_service_instances_completed{instance="a",service="db"}', values: '0x20'}
+      - {series: 'kith_service_instances_desired{instance="b",service="db"}', values: '1x20'}
+      - {series: 'kith_service_instances_healthy{instance="b",service="db"}', values: '1x20'}
+      - {series: 'kith_service_instances_completed{instance="b",service="db"}', values: '0x20'}
+      - {series: 'kith_service_instances_desired{instance="c",service="db"}', values: '1x20'}
+      - {series: 'kith_service_instances_healthy{instance="c",service="db"}', values: '0x20'}
+      - {series: 'kith_service_instances_completed{instance="c",service="db"}', values: '0x20'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: KithServiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical, service: web}
+            exp_annotations:
+              summary: "web has no healthy instance"
+              description: "`kith why web` shows the reason."
+      - {eval_time: 15m, alertname: KithServiceDegraded, exp_alerts: []}
   # One instance restarts every minute, and is near its memory limit.
   - interval: 1m
     input_series:

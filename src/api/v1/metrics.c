@@ -32,6 +32,8 @@ static const char *const gauges[] = {
     "gossip.subscriptions",
     "gossip.tombstones",
     "instances_here",
+    "keys.voters",
+    "keys.voters_there",
     "logs_under_way",
     "audit.waiting_bytes",
     "backups.failed",
@@ -52,6 +54,8 @@ static const char *const gauges[] = {
     "volumes.replicated",
     "volumes.unavailable",
 };
+/* Release 0.2 exported these gauges as counters, and queries may use those names. */
+static const char *const also_counters[] = {"keys.voters", "keys.voters_there"};
 static const char *const lane_gauges[] = {"connections", "queued", "queued_bytes"};
 
 struct metric {
@@ -149,13 +153,21 @@ static void write_seconds(struct buf *out, int64_t us)
                (us < 0 ? -us : us) / 1000000, (us < 0 ? -us : us) % 1000000);
 }
 
-void metrics_counters(struct buf *out, const struct counter *counters, uint32_t n,
+void metrics_counters(struct buf *out, const struct counter *counters, uint32_t counters_n,
                       struct arena *mem)
 {
-    struct metric *list = arena_array(mem, n, sizeof(*list));
+    struct metric *list = arena_array(mem, 2 * (size_t)counters_n, sizeof(*list));
+    uint32_t n = 0;
 
-    for (uint32_t i = 0; i < n; i++)
-        list[i] = metric_of(&counters[i], i, mem);
+    for (uint32_t i = 0; i < counters_n; i++) {
+        struct metric m = list[n++] = metric_of(&counters[i], i, mem);
+
+        if (!is_among(m.name, also_counters, sizeof(also_counters) / sizeof(also_counters[0])))
+            continue;
+        m.gauge = false;
+        m.family = bytes_str(arena_printf(mem, BYTES_FMT "_total", BYTES_ARG(m.family)));
+        list[n++] = m;
+    }
     if (n)
         qsort(list, n, sizeof(*list), compare_metrics);
     for (uint32_t i = 0; i < n; i++) {

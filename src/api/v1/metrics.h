@@ -17,7 +17,7 @@ void metrics_show_consul(struct exchange *x);
 void metrics_label(struct buf *out, const char *name, struct bytes value);
 
 /* The counters alone, sorted by family; scratch in mem. For tests, too. */
-void metrics_counters(struct buf *out, const struct counter *counters, uint32_t n,
+void metrics_counters(struct buf *out, const struct counter *counters, uint32_t counters_n,
                       struct arena *mem);
 
 #endif

@@ -18,6 +18,7 @@ static void names_are_made_by_rule(void **state)
         {bytes_str("lane.member.queued"), 1},    {bytes_str("peer_steps"), 7},
         {bytes_str("lane.state.queued"), 2},     {bytes_str("gossip.probe_late_us"), 1500000},
         {bytes_str("lane.member.frames_in"), 3}, {bytes_str("services"), -1},
+        {bytes_str("keys.voters"), 3},
     };
     struct arena mem = {0};
     struct buf out = {0};
@@ -28,6 +29,12 @@ static void names_are_made_by_rule(void **state)
         "# HELP kith_gossip_probe_late_seconds gossip.probe_late_us of kith info, see docs/reference/metrics.md.\n"
         "# TYPE kith_gossip_probe_late_seconds gauge\n"
         "kith_gossip_probe_late_seconds 1.500000\n"
+        "# HELP kith_keys_voters keys.voters of kith info, see docs/reference/metrics.md.\n"
+        "# TYPE kith_keys_voters gauge\n"
+        "kith_keys_voters 3\n"
+        "# HELP kith_keys_voters_total keys.voters of kith info, see docs/reference/metrics.md.\n"
+        "# TYPE kith_keys_voters_total counter\n"
+        "kith_keys_voters_total 3\n"
         "# HELP kith_lane_frames_in_total By lane, see docs/reference/metrics.md.\n"
         "# TYPE kith_lane_frames_in_total counter\n"
         "kith_lane_frames_in_total{lane=\"member\"} 3\n"
