@@ -60,7 +60,7 @@ static long perform(const struct oidc_request *r, struct buf *body, struct buf *
         .password = r->password,
         .uses_proxy = !oidc_is_loopback(r->url),
         .ca_file = authority && *authority ? authority : NULL,
-        .timeout_us = OIDC_TIMEOUT_S * KITH_SEC,
+        .timeout_us = (r->timeout_s ? r->timeout_s : OIDC_TIMEOUT_S) * KITH_SEC,
         .read_max_bytes = OIDC_RESPONSE_MAX,
     };
     struct http_client *client = http_client_new();

@@ -15,6 +15,7 @@ struct oidc_request {
     const char *url;
     const char *body;            /* NULL: a GET */
     const char *user, *password; /* for basic authentication; NULL: none */
+    long timeout_s;              /* 0: OIDC_TIMEOUT_S */
     long *ret_max_age_s; /* set if the response's Cache-Control has a max-age; may be NULL */
 };
 

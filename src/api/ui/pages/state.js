@@ -66,7 +66,7 @@ export class Resource {
         }
         this.reading = false;
         this.at = performance.now();
-        this.took = this.at - begin;
+        this.took = this.error?.status === 403 ? 0 : this.at - begin; /* after signing in, it is read at once */
         draw();
         if (this.dirty)
             this.touch();

@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #define BROWSER_MS (5 * 60 * 1000) /* how long a person may take to log in */
+/* The host makes up to three requests to the issuer, and must have time to report that one has timed out. */
+#define HOST_TIMEOUT_S (3 * OIDC_TIMEOUT_S)
 
 /* ---- login ---- */
 
@@ -92,7 +94,8 @@ static const json_t *choose_issuer(const json_t *all, const char *name)
 static json_t *ask_host(const char *url, const char *body)
 {
     struct buf why = {0};
-    json_t *json = oidc_fetch(&(struct oidc_request){.url = url, .body = body}, &why);
+    json_t *json = oidc_fetch(
+        &(struct oidc_request){.url = url, .body = body, .timeout_s = HOST_TIMEOUT_S}, &why);
 
     if (!json)
         kith_failed("%s", buf_cstr(&why));
@@ -153,7 +156,10 @@ static int by_issuer(struct kith *k, const char *peer)
 {
     struct buf url = {0};
 
-    buf_str(&url, peer);
+    const char *page =
+        strstr(strstr(peer, "://") + strlen("://"), "/ui/"); /* copied from a browser */
+
+    buf_append(&url, peer, page ? (size_t)(page - peer) : strlen(peer));
     while (url.data[url.len - 1] == '/')
         url.len--;
     buf_str(&url, "/api/v1/login");
