@@ -24,16 +24,23 @@ def a_missing_program_fails_at_once(cluster):
 
 def a_passed_deadline_has_its_reason(cluster):
     """A program that exits may do better at its next start, so the batch waits."""
-    # An instance has no reason while it is running, so it must not be restarted just before the deadline.
     said = failure_of(cluster, "commands: [{apply: {service: crash, run: {exec: [sh, -c, exit 3]}, restart: {backoff: [1m]}}, "
                                "deadline: 6s}]")
     expect(said, "by its deadline: crash: " in said, True)
 
 
+def a_crash_is_named_while_the_next_process_runs(cluster):
+    """The program exits at its first start, and runs for less than `min_up` by the deadline."""
+    said = failure_of(cluster, "commands: [{apply: {service: again, run: {exec: [sh, -c, 'mkdir once && exit 3; exec sleep 600']}, "
+                               "min_up: 5m, restart: {backoff: [100ms]}}, deadline: 8s}]")
+    expect(said, "by its deadline: again: it has exited 1 time" in said, True)
+
+
 def main():
     with Cluster(1) as cluster:
         cluster.start().wait_alive(60)
-        return story(*on(cluster, a_missing_program_fails_at_once, a_passed_deadline_has_its_reason))
+        return story(*on(cluster, a_missing_program_fails_at_once, a_passed_deadline_has_its_reason,
+                         a_crash_is_named_while_the_next_process_runs))
 
 
 if __name__ == "__main__":

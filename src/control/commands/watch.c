@@ -206,6 +206,19 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
     return ret;
 }
 
+/* Between two crashes an instance reports only that it is starting, or nothing. */
+static struct bytes problem_of(const struct instance_row *says, struct arena *mem)
+{
+    bool is_up = says->state == INSTANCE_STATE_RUNNING;
+
+    if (says->ends && !says->fails &&
+        (says->state == INSTANCE_STATE_STARTING || (is_up && says->young)))
+        return bytes_str(arena_printf(mem,
+                                      "it has exited %u time%s, and `kith logs` shows its output",
+                                      (unsigned)says->ends, says->ends == 1 ? "" : "s"));
+    return is_up ? (struct bytes){0} : says->reason;
+}
+
 static struct bytes obstacle_of(const struct service *s, bool *ret_hopeless, struct arena *mem)
 {
     const struct instance *i;
@@ -219,8 +232,8 @@ static struct bytes obstacle_of(const struct service *s, bool *ret_hopeless, str
         bool current = ulid_equal(&says->spec, &s->row.spec);
 
         possible = possible || !current || !says->impossible;
-        if (current && i->state != INSTANCE_STATE_RUNNING && (!reason.len || says->impossible))
-            reason = says->reason;
+        if (current && (!reason.len || says->impossible))
+            reason = problem_of(says, mem);
     }
     *ret_hopeless = reason.len && !possible;
     return reason.len ? bytes_str(arena_printf(mem, BYTES_FMT ": " BYTES_FMT,
