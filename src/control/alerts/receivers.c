@@ -2,6 +2,8 @@
 
 #include "base/mem.h"
 #include "control/alerts/alert_list.h"
+#include "control/alerts/evaluator.h"
+#include "control/alerts/facts.h"
 #include "control/alerts/rules.h"
 #include "control/common/context.h"
 #include "state/hash.h"
@@ -223,6 +225,32 @@ static void restore_records(struct receiver *r, const struct rule_set *rules, st
 
 /* ---- telling ---- */
 
+static bool is_about_a_host_itself(const struct alert_info *info)
+{
+    return !info->over_ms && evaluator_is_own(info->series);
+}
+
+static bool has_alert_of_a_host_itself(const struct unheard *news)
+{
+    uint32_t i = 0;
+
+    while (i < news->list.count && !is_about_a_host_itself(&news->infos[i]))
+        i++;
+    return i < news->list.count;
+}
+
+/* Whether this new alert or resolution waits for a later pass. */
+static bool waits(const struct receivers *n, const struct receiver *r, const struct unheard *news,
+                  uint32_t index, kith_time now_us)
+{
+    const struct told_item *item = &news->list.items[index];
+
+    if (!was_seen(&r->seen, item))
+        return true;
+    return !item->over && (now_us < n->settled_us ||
+                           (r->held_back && !is_about_a_host_itself(&news->infos[index])));
+}
+
 static void send(struct receivers *n, struct receiver *r, const struct alert_receiver *to,
                  const struct unheard *news, struct turn *t)
 {
@@ -234,8 +262,7 @@ static void send(struct receivers *n, struct receiver *r, const struct alert_rec
 
     r->sent.items = news->list.count ? mem_alloc(news->list.count * sizeof(*r->sent.items)) : NULL;
     for (uint32_t i = 0; i < news->list.count; i++) {
-        if (!was_seen(&r->seen, &news->list.items[i]) ||
-            (!news->list.items[i].over && t->now_us < n->settled_us))
+        if (waits(n, r, news, i, t->now_us))
             continue;
         infos[list.alerts_n++] = news->infos[i];
         r->sent.items[r->sent.count++] = news->list.items[i];
@@ -285,6 +312,7 @@ static void step(struct receivers *n, const struct rule_set *rules, uint32_t ind
     restore_records(r, rules, t);
     if (!r->number && sends) {
         gather(&news, t, to, to->alertmanager.len && (row.failed || t->now_us >= r->resend_us));
+        r->held_back = facts_is_minority(&c->catalog) && has_alert_of_a_host_itself(&news);
         if (news.list.count || news.repeats_n)
             send(n, r, to, &news, t);
     }
@@ -298,8 +326,11 @@ void receivers_step(struct receivers *n, const struct rule_set *rules, struct co
 {
     size_t dead = members_dead(c->catalog.members);
 
-    if (dead < n->dead && (!n->settled_us || t->now_us >= n->settled_us + RECEIVERS_SETTLE_APART))
+    if (dead < n->dead &&
+        (!n->returned_us || t->now_us >= n->returned_us + RECEIVERS_SETTLE_APART)) {
+        n->returned_us = t->now_us;
         n->settled_us = t->now_us + RECEIVERS_SETTLE;
+    }
     n->dead = dead;
     for (uint32_t i = 0; i < rules->receivers_n && i < RECEIVERS_MAX; i++)
         step(n, rules, i, c, t);
@@ -344,6 +375,8 @@ void receivers_answered(struct receivers *n, const struct rule_set *rules, struc
         r->sent = (struct told_list){0};
         r->recheck_us = t->now_us + RECEIVERS_RECHECK;
     }
+    if (!e->why.len && r->held_back)
+        n->settled_us = t->now_us + RECEIVERS_SETTLE;
     take_turn(t, r->name, e->why);
     r->number = 0;
     drop_list(&r->sent);

@@ -19,6 +19,9 @@
  * When a dead host returns, new alerts wait for RECEIVERS_SETTLE, so that those which the end of a partition has
  * outdated can resolve first. That happens at most once in RECEIVERS_SETTLE_APART, or a flapping host would block them.
  *
+ * A host without a majority may be the isolated one, and then reaches the receiver only as the partition ends. So it
+ * first sends the alerts about itself, such as no-majority, and the others RECEIVERS_SETTLE after their delivery.
+ *
  * Each side of a partition that reaches the receiver sends once. If a sender exits between the receiver's response and
  * its own disk write, the next one sends the notification again.
  */
@@ -57,14 +60,16 @@ struct receiver {
     struct bytes name; /* whom to, in memory of its own */
     uint64_t number;
     kith_time until_us;
+    bool held_back;      /* `sent` has only the alerts about this host */
     kith_time resend_us; /* Alertmanager: when this host repeats the firing alerts */
 };
 
 struct receivers { /* a zeroed one is valid and empty */
     struct receiver items[RECEIVERS_MAX];
     uint64_t last;
-    size_t dead;          /* hosts, at the last pass */
-    kith_time settled_us; /* no new alert is sent before */
+    size_t dead;           /* hosts, at the last pass */
+    kith_time returned_us; /* when the return of a host last delayed the alerts; 0: never */
+    kith_time settled_us;  /* no new alert is sent before */
 };
 
 void receivers_deinit(struct receivers *n);

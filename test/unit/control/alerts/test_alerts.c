@@ -187,6 +187,7 @@ static void test_a_lost_majority_is_an_alert(void **state)
     assert_int_equal(said(w, "alert no-majority"), 0);
     world_power_off(w, 1);
     until(w, said(w, "alert no-majority a@"), 2 * KITH_MIN);
+    until(w, said(w, "alert host-gone b@"), 30 * KITH_SEC);
     world_restart(w, 1);
     until(w, said(w, "over no-majority a@"), 2 * KITH_MIN);
     world_free(w);
@@ -453,15 +454,15 @@ static void test_what_an_isolated_host_could_not_send_is_dropped_when_it_returns
         world_isolate(w, node);
         pass(w, (90 + round) * KITH_SEC);
         assert_int_equal(said(w, "alert host-gone"), 1);
-        unsigned sent = said(w, "alert ");
-
-        end_isolation(w, node);
-        pass(w, KITH_SEC); /* until it has heard of the others, its alerts are true for it */
         w->nodes[node].unheard = false;
+        if (round % 2) /* the receiver is reached before the other hosts */
+            until(w, said(w, "alert no-majority"), 2 * KITH_MIN);
+        end_isolation(w, node);
         pass(w, 15 * KITH_SEC);
         assert_int_equal(begun(w, "host-gone"), 0);
         pass(w, 2 * KITH_MIN);
-        assert_int_equal(said(w, "alert "), sent);
+        assert_int_equal(said(w, "alert host-gone"), 1);
+        assert_int_equal(said(w, "alert no-majority"), said(w, "over no-majority"));
         assert_int_equal(said(w, "over host-gone"), 1);
         world_free(w);
     }
