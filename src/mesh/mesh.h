@@ -93,7 +93,9 @@ struct mesh_numbers {
     uint64_t requests, errors;
     struct mesh_counters inside, outside; /* see mesh_traffic.h */
     uint64_t missing, unlogged;
-    uint32_t number;                 /* of the last line */
+    uint32_t number;  /* of the last line */
+    int64_t unpaired; /* lines of failed connects, less those of the ingress: see steering.c */
+    uint32_t unpaired_ms;
     struct histogram took;           /* of this window (mesh_status.h) */
     uint32_t p50_us, p95_us, p99_us; /* of the last one; 0: there were none */
     uint64_t typical_us;             /* what an answer takes, of late */

@@ -73,6 +73,7 @@ static int read_unanswered(struct request *ret, struct bytes by, struct bytes co
         return REQUEST_BAD; /* the client gave up, which the service's frontend logs */
     ret->service = ret->by = bytes_of(by.data + skip, by.len - skip);
     ret->end = REQUEST_FAILED;
+    ret->unanswered = true;
     return 0;
 }
 

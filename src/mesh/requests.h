@@ -28,7 +28,8 @@ struct request {
     uint32_t trial;       /* as in struct mesh_server */
     struct ulid server;   /* zero: none */
     enum request_end end;
-    bool said; /* it failed by its endpoint's own answer, 5xx */
+    bool unanswered; /* the ingress reports it, since the service's frontend sent no response */
+    bool said;       /* it failed by its endpoint's own answer, 5xx */
     uint32_t retries;
     uint32_t number; /* of the line, by its worker and frontend; 0: not told */
     uint32_t

@@ -12,6 +12,7 @@
 #define STEADY   8u /* weights that differ by less than one in so many stay */
 
 #define LOST_MAX      256u
+#define REPEAT_MS     200u
 #define LIMIT_ANSWERS 16u /* of so many the quickest is looked at */
 #define LIMIT_IN_HAND 8u  /* with less in hand nothing is overloaded */
 #define USUAL         64u /* answers, about, whose mean is the usual one */
@@ -58,12 +59,30 @@ static uint32_t lines_since(struct mesh_numbers *n, uint32_t number)
     return known && ahead < LOST_MAX ? ahead : 1;
 }
 
+/* After a failed connect, a service's frontend logs the request but may close the connection without a response. The
+ * ingress then logs the same request, and either line can arrive first. True for the second of such a pair. */
+static bool is_repeated(struct mesh_numbers *n, const struct request *r, uint32_t now_ms)
+{
+    bool unconnected = r->origin == REQUEST_OUTSIDE && r->end == REQUEST_FAILED &&
+                       r->state.len > 1 && r->state.data[1] == 'C';
+
+    if (!r->unanswered && !unconnected)
+        return false;
+    if (now_ms - n->unpaired_ms > REPEAT_MS)
+        n->unpaired = 0;
+    bool repeated = r->unanswered ? n->unpaired > 0 : n->unpaired < 0;
+
+    n->unpaired += r->unanswered ? -1 : 1;
+    n->unpaired_ms = now_ms;
+    return repeated;
+}
+
 void steering_note(struct mesh *m, const struct request *r, uint32_t now_ms)
 {
     struct mesh_service *s = mesh_find(m, r->service), *by = mesh_find(m, r->by);
     struct mesh_server *server = by ? mesh_server(by, &r->server) : NULL;
 
-    if (!s)
+    if (!s || is_repeated(&s->numbers, r, now_ms))
         return;
     canaries_note(s, r);
     if (by && by != s) {

@@ -57,6 +57,35 @@ static void who_fails_is_left_out_and_comes_back(void **state)
     mesh_deinit(&m);
 }
 
+static void note_line(struct mesh *m, const char *line, uint32_t now_ms)
+{
+    struct request r;
+
+    assert_int_equal(request_read(&r, bytes_str(line)), 0);
+    steering_note(m, &r, now_ms);
+}
+
+static void a_request_that_the_ingress_logs_again_counts_once(void **state)
+{
+    (void)state;
+    static const char unconnected[] = "web web 01ARZ3NDEKTSV4RRFFQ69G5FAV 503 SC 2 - us 0 1 _in";
+    static const char unanswered[] = "- .to.web <NOSRV> 502 SH 0 - us 0 0 _in";
+    struct mesh m = {0};
+    struct mesh_service *s = begin(&m, 1, BALANCING_ROUND_ROBIN);
+
+    note_line(&m, unconnected, 1000);
+    note_line(&m, unanswered, 1001);
+    assert_int_equal(s->numbers.outside.errors, 1);
+    note_line(&m, unanswered, 1002);
+    assert_int_equal(s->numbers.outside.errors, 2);
+    note_line(&m, unconnected, 2000);
+    note_line(&m, unanswered, 3000);
+    assert_int_equal(s->numbers.outside.errors, 4);
+    note_line(&m, unconnected, 3001);
+    assert_int_equal(s->numbers.outside.errors, 4);
+    mesh_deinit(&m);
+}
+
 /* As after a start, when nobody could be reached for a while. */
 static void nothing_but_errors_are_forgiven(void **state)
 {
@@ -449,6 +478,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_fails_is_left_out_and_comes_back),
+        cmocka_unit_test(a_request_that_the_ingress_logs_again_counts_once),
         cmocka_unit_test(nothing_but_errors_are_forgiven),
         cmocka_unit_test(errors_that_another_endpoint_made_good_count),
         cmocka_unit_test(a_trial_that_fails_is_withdrawn),
