@@ -130,8 +130,10 @@ static bool read_time(struct exchange *x, const char *name, int64_t *ret_ms)
     else if (!rfc3339_read(arena_str(&x->mem, text), ret_ms))
         *ret_ms = 0;
     if (*ret_ms <= 0)
-        answer_error(x, 400, "bad_request",
-                     "%s: expected a time in RFC 3339, or an age such as 10m", name);
+        answer_error(
+            x, 400, "bad_request",
+            "%s: expected a time that exists, such as 2027-01-31T14:00:00Z, or an age such as 10m",
+            name);
     return *ret_ms > 0;
 }
 

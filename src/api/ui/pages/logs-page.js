@@ -79,7 +79,7 @@ function form() {
         field("services", "Services", {required: true, placeholder: "web, api", list: "service-names", autocapitalize: "none"}),
         h("datalist", {id: "service-names"}, known.map((/** @type {{name: string}} */ s) => h("option", {key: s.name}, s.name))),
         field("grep", "Matching", {type: "search", placeholder: "regular expression", autocapitalize: "none"}),
-        field("since", "Since", {placeholder: "1h, or 2026-01-31 14:00"}),
+        field("since", "Since", {placeholder: "1h or 2026-01-31"}),
         field("until", "Until", {placeholder: "now"}),
         field("stream", "Stream", {}, [h("option", {value: ""}, "both"), h("option", null, "stdout"), h("option", null, "stderr")]),
         h("button", {type: "submit"}, "Search"));

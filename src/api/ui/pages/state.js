@@ -285,7 +285,10 @@ export async function renewSession() {
         seen(-1);
     }
     for (const resource of resources.values()) {
-        if (resource.error || session.by_roles)
+        const stale = resource.error || session.by_roles;
+        if (resource.error?.status === 403)
+            resource.error = null; /* it was refused for the earlier session */
+        if (stale)
             resource.touch();
     }
     draw();

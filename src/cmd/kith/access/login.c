@@ -156,10 +156,12 @@ static int by_issuer(struct kith *k, const char *peer)
 {
     struct buf url = {0};
 
-    const char *page =
-        strstr(strstr(peer, "://") + strlen("://"), "/ui/"); /* copied from a browser */
+    buf_printf(&url, "%s/", peer);
+    const char *text = buf_cstr(&url);
+    const char *page = strstr(strstr(text, "://") + strlen("://"), "/ui/");
 
-    buf_append(&url, peer, page ? (size_t)(page - peer) : strlen(peer));
+    if (page) /* the dashboard's address, copied from a browser */
+        url.len = (size_t)(page - text);
     while (url.data[url.len - 1] == '/')
         url.len--;
     buf_str(&url, "/api/v1/login");
