@@ -65,7 +65,7 @@ def forget_sessions(b):
 def log_in(cluster, b, name):
     """Runs `kith login` at the host that did not get the secret from the user. Returns its exit status and output."""
     forget_sessions(b)
-    command = [cluster.program("kith"), "login", cluster.dashboard.removesuffix("/ui/"), name, "--timeout", "60s",
+    command = [cluster.program("kith"), "login", cluster.dashboard, name, "--timeout", "60s",
                "--dir", os.path.join(cluster.folder, "ada")]
     with subprocess.Popen(command, env={**os.environ, "BROWSER": "true"}, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
