@@ -78,20 +78,44 @@ void haproxy_steps(struct buf *out, struct mesh *m)
     haproxy_ingress_steps(out, &m->ingress);
 }
 
+static bool has_departure(const struct mesh_service *s)
+{
+    uint32_t i = 0;
+
+    while (i < s->servers_n && (s->servers[i].wanted || s->servers[i].told != MESH_TOLD_SERVES))
+        i++;
+    return i < s->servers_n;
+}
+
+/* With `reweight`, it also gets its weight: an earlier daemon may have left it with 0. */
+static void keep_serving(struct buf *out, const struct mesh_service *s, struct mesh_server *server,
+                         bool reweight)
+{
+    if (!server->wanted)
+        return;
+    if (reweight) {
+        set_numbers(out, s, server);
+        server->told_weight = server->weight;
+        server->told_limit = server->limit;
+    }
+    if (server->told == MESH_TOLD_LEAVES)
+        set_state(out, s, server, "ready");
+    server->told = MESH_TOLD_SERVES; /* possibly: so it is remembered when it departs */
+}
+
 void haproxy_steps_before_reload(struct buf *out, struct mesh *m)
 {
     struct mesh_service *s;
 
     TREE_FOREACH (s, mesh_services, &m->services) {
-        for (uint32_t i = 0; !s->configured && i < s->servers_n; i++) {
-            struct mesh_server *server = &s->servers[i];
+        if (s->configured)
+            continue;
+        bool departs = has_departure(s);
 
-            if (server->wanted && server->told == MESH_TOLD_LEAVES)
-                set_state(out, s, server, "ready");
-            if (server->wanted)
-                server->told = MESH_TOLD_SERVES; /* possibly: it is remembered when it departs */
-            let_leave(out, s, server);
-        }
+        for (uint32_t i = 0; i < s->servers_n; i++)
+            keep_serving(out, s, &s->servers[i], departs);
+        for (uint32_t i = 0; i < s->servers_n; i++)
+            let_leave(out, s, &s->servers[i]);
     }
 }
 

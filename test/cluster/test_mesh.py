@@ -6,6 +6,7 @@ import contextlib
 import functools
 import http.client
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -252,15 +253,26 @@ def steered_during_a_slow_reload(lab):
 
 
 def steered_before_the_first_reload(lab):
-    """A restarted daemon delays its first reload while HAProxy has a service that it does not know, but takes instances out"""
-    at, peer = lab.at("web"), lab.peers[0]
+    """A daemon is killed during a reload. The next one delays its own reload for an unknown service, but takes instances out"""
+    at, master, peer = lab.at("web"), lab.haproxies()[0], lab.peers[0]
+    config = pathlib.Path(peer.data, "mesh", "haproxy.cfg")
     peer.kith("scale", "web", "6")
     wait("all six answer", lambda: len(who(at)) == 6, 30)
-    peer.kill()
-    with open(os.path.join(peer.data, "mesh", "haproxy.cfg"), "a", encoding="utf-8") as file:
-        file.write("frontend removed:\n")
-    peer.start()
-    lab.wait_alive(60)
+    lab.apply(web(lab, "settled", ""))
+    wait("no reload is under way", lambda: get(answers(lab, "settled"))[0] == 200, 60)
+    os.kill(master, signal.SIGSTOP)
+    try:
+        lab.apply(web(lab, "interrupted", ""))
+        wait("its configuration", lambda: "frontend interrupted:" in config.read_text(), 60)
+        peer.kill()
+        config.write_text(config.read_text() + "frontend removed:\n")
+        peer.start()
+        lab.wait_alive(60)
+        lab.wait_healthy(60)
+        os.kill(master, signal.SIGUSR2)  # in case the daemon was killed before it had asked for the reload
+    finally:
+        os.kill(master, signal.SIGCONT)
+    wait("the reload ends", lambda: answers(lab, "interrupted"), 60)
     with Load(at) as load:
         peer.kith("scale", "web", "1")
         wait("five end", lambda: len(peer.ask("instances", "web")) == 1, 30)

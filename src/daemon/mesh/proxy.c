@@ -193,6 +193,13 @@ static int ask_at(const struct proxy *p, unsigned number, struct bytes commands,
 
 int proxy_ask(struct proxy *p, struct bytes commands, struct buf *ret)
 {
+    if (ask_at(p, p->socket, commands, PROXY_ANSWER_MS, ret) == 0)
+        return 0;
+    /* A reload that a previous daemon began may have replaced the worker. */
+    unsigned newest = p->state == PROXY_LOADING ? 0 : proxy_socket_find(p->place);
+    if (newest <= p->socket)
+        return 1;
+    p->socket = newest;
     return ask_at(p, p->socket, commands, PROXY_ANSWER_MS, ret);
 }
 

@@ -305,7 +305,10 @@ static void a_server_leaves_while_its_service_waits_for_a_reload(void **state)
     web.endpoints_n = 1;
     registry_say(&m, &web, 1);
     haproxy_steps_before_reload(&out, &m);
-    assert_non_null(strstr(buf_cstr(&out), "2 state maint\n"));
+    const char *reweighted = strstr(buf_cstr(&out), "1 weight 100\n");
+
+    assert_non_null(reweighted);
+    assert_non_null(strstr(reweighted, "2 state maint\n"));
     assert_null(strstr(buf_cstr(&out), "1 state"));
     buf_reset(&out);
     haproxy_steps_before_reload(&out, &m);
