@@ -142,7 +142,7 @@ groups:
           description: "`kith backups` shows the age of the last one, and the reason."
 
   # Every host reports the services, jobs, volumes and certificates of the whole cluster. An alert appears once.
-  # Healthy instances are counted by the median, so an isolated host can neither hide an outage nor invent one.
+  # Healthy instances are counted by the median. Of three hosts or more, an isolated one can neither hide an outage nor invent one.
   - name: kith-workloads
     rules:
       - alert: KithServiceDown
