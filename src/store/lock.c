@@ -2,12 +2,16 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <unistd.h>
 
-#define PID_CHARS 24
+#define PID_CHARS      24
+#define ORPHAN_WAIT_MS 5000
+#define ORPHAN_POLL_MS 10
 
 static long read_pid(int fd)
 {
@@ -16,7 +20,7 @@ static long read_pid(int fd)
     return pread(fd, text, sizeof(text) - 1, 0) > 0 ? strtol(text, NULL, 10) : 0;
 }
 
-/* Best effort: the lock counts, the number is for people. */
+/* Best effort: only the lock excludes others. */
 static void write_pid(int fd)
 {
     char text[PID_CHARS];
@@ -26,16 +30,33 @@ static void write_pid(int fd)
         return;
 }
 
+static bool has_exited(long pid)
+{
+    return pid > 0 && kill((pid_t)pid, 0) != 0 && errno == ESRCH;
+}
+
+static int acquire(int fd, long *ret_pid)
+{
+    for (int waited_ms = 0; flock(fd, LOCK_EX | LOCK_NB) != 0; waited_ms += ORPHAN_POLL_MS) {
+        if (errno != EWOULDBLOCK)
+            return -errno;
+        *ret_pid = read_pid(fd);
+        if (!has_exited(*ret_pid) || waited_ms >= ORPHAN_WAIT_MS)
+            return LOCK_HELD;
+        poll(NULL, 0, ORPHAN_POLL_MS);
+    }
+    return 0;
+}
+
 int lock_take(int *ret_fd, const char *path, long *ret_pid)
 {
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
     if (fd < 0)
         return -errno;
-    if (flock(fd, LOCK_EX | LOCK_NB)) {
-        int r = errno == EWOULDBLOCK ? LOCK_HELD : -errno;
+    int r = acquire(fd, ret_pid);
 
-        *ret_pid = read_pid(fd);
+    if (r) {
         close(fd);
         return r;
     }
