@@ -53,7 +53,7 @@ struct world_options {
     struct buf *trace;         /* filled with every step as text; NULL */
 };
 
-#define WORLD_PEERS_MAX 5000
+#define WORLD_PEERS_MAX 10000
 /* How long after healing everything must have converged. */
 #define WORLD_CONVERGE_LIMIT (120 * KITH_SEC)
 

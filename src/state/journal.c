@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define JOURNAL_LOOK_BACK 64u
+#define JOURNAL_GROWTH    128u
 
 /* One allocation: the three texts stand in bytes, one after the other. */
 struct journal_entry {
@@ -16,8 +17,9 @@ struct journal_entry {
 };
 
 struct journal {
-    struct journal_entry *entries[JOURNAL_MAX]; /* position p stands at p % JOURNAL_MAX */
-    uint64_t last;                              /* position of the newest; 0: none yet */
+    struct journal_entry **entries; /* position p stands at p % JOURNAL_MAX */
+    size_t room;                    /* it grows to JOURNAL_MAX */
+    uint64_t last;                  /* position of the newest; 0: none yet */
 };
 
 struct journal *journal_new(void)
@@ -29,8 +31,9 @@ void journal_free(struct journal *j)
 {
     if (!j)
         return;
-    for (size_t i = 0; i < JOURNAL_MAX; i++)
+    for (size_t i = 0; i < j->room; i++)
         mem_free(j->entries[i]);
+    mem_free(j->entries);
     mem_free(j);
 }
 
@@ -74,10 +77,15 @@ static bool was_said(const struct journal *j, const struct journal_entry *e)
 
 static void add(struct journal *j, struct journal_entry *e)
 {
-    struct journal_entry **place = &j->entries[++j->last % JOURNAL_MAX];
+    size_t at = ++j->last % JOURNAL_MAX;
 
-    mem_free(*place);
-    *place = e;
+    if (at >= j->room) {
+        j->entries = mem_grow(j->entries, j->room + JOURNAL_GROWTH, sizeof(struct journal_entry *));
+        memset(j->entries + j->room, 0, JOURNAL_GROWTH * sizeof(struct journal_entry *));
+        j->room += JOURNAL_GROWTH;
+    }
+    mem_free(j->entries[at]);
+    j->entries[at] = e;
 }
 
 __attribute__((format(printf, 4, 0))) static struct journal_entry *

@@ -8,12 +8,14 @@
 #define TENTHS_BITS 27
 #define STILL       255 /* 250ths of its memory */
 
+/* The key has 48 bits. It is split so that an entry needs no padding. */
 struct entry {
-    uint64_t key;
+    uint32_t host;
+    uint16_t endpoint;
+    uint16_t value;
     uint32_t tenths : TENTHS_BITS; /* when measured; wraps after 155 days */
     uint32_t source : 4;
     uint32_t news : 1;
-    uint16_t value;
 };
 
 struct list {
@@ -73,12 +75,17 @@ static kith_time age_us(const struct entry *e, kith_time now_us)
     return passed >> (TENTHS_BITS - 1) ? 0 : passed * LOADS_TENTH;
 }
 
+static uint64_t key_of(const struct entry *e)
+{
+    return (uint64_t)e->host << 16 | e->endpoint;
+}
+
 static size_t place(const struct list *l, uint64_t key)
 {
     size_t low = 0, high = l->n;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (l->entries[middle].key < key)
+        if (key_of(&l->entries[middle]) < key)
             low = middle + 1;
         else
             high = middle;
@@ -89,18 +96,18 @@ static size_t place(const struct list *l, uint64_t key)
 static struct entry *find(const struct list *l, uint64_t key)
 {
     size_t at = place(l, key);
-    return at < l->n && l->entries[at].key == key ? &l->entries[at] : NULL;
+    return at < l->n && key_of(&l->entries[at]) == key ? &l->entries[at] : NULL;
 }
 
 static struct entry *insert(struct list *l, uint64_t key)
 {
     size_t at = place(l, key);
     if (l->n == l->room) {
-        l->room = l->room ? 2 * l->room : 64;
+        l->room += l->room / 4 + 64;
         l->entries = mem_grow(l->entries, l->room, sizeof(*l->entries));
     }
     memmove(l->entries + at + 1, l->entries + at, (l->n - at) * sizeof(*l->entries));
-    l->entries[at] = (struct entry){.key = key};
+    l->entries[at] = (struct entry){.host = (uint32_t)(key >> 16), .endpoint = (uint16_t)key};
     l->n++;
     return &l->entries[at];
 }
@@ -187,8 +194,8 @@ bool loads_next(const struct loads *l, size_t *at, kith_time now_us, struct load
     if (*at >= l->all.n)
         return false;
     const struct entry *e = &l->all.entries[(*at)++];
-    *ret =
-        (struct load_news){.key = e->key, .load = load_of(e, now_us), .source = (uint8_t)e->source};
+    *ret = (struct load_news){
+        .key = key_of(e), .load = load_of(e, now_us), .source = (uint8_t)e->source};
     return true;
 }
 

@@ -5,54 +5,92 @@
 #include "state/members.h"
 
 #include "base/mem.h"
-#include "base/tree.h"
 #include "base/ulid_index.h"
 #include "state/content.h"
 
 #include <assert.h>
 #include <string.h>
 
+#define CHUNK_NODES 32u
+#define NO_NODE     UINT32_MAX
+
 /* One block: the lists of the row follow it, so that nothing of it lies in the scratch memory. */
 struct decoded {
-    struct member_row row;
+    struct member_row row; /* first: the row of a member is a struct decoded */
+    struct content *content;
     struct member_addr addrs[];
 };
 
+/* Nodes are numbered as they arrive and never removed, so a number takes the place of a pointer. */
 struct node {
-    struct member member; /* first: a struct member of this module is a node */
-    TREE_ENTRY(node) by_id;
-    struct content *content; /* of its row, which member.row is decoded from */
-    uint64_t verdict_incarnation;
-    uint64_t verdict_stamp;
-    kith_time
-        doubt_us; /* its verdict came late, and does not count before; wall clock. 0: it counts */
-    uint32_t alive_slot;   /* place in the list of the living, plus one; 0: not in it */
-    bool accused;          /* a verdict is known */
-    bool accused_for_good; /* it says forgotten */
-    bool remembered;       /* its row is the last run's: it may have ended meanwhile, and said so */
+    struct member member;     /* first: a struct member of this module is a node */
+    uint32_t next;            /* in the order of ids */
+    uint32_t alive_slot : 31; /* place in the list of the living, plus one; 0: not in it */
+    /* Its row is the last run's: it may have ended meanwhile, and said so. */
+    uint32_t remembered : 1;
 };
 
-/* As for rows (table.h). */
-_Static_assert(sizeof(struct node) <= 128, "what a peer keeps of its own for each member is small");
+/* A simulation of 10,000 peers has 100 million of these. */
+_Static_assert(sizeof(struct node) <= 56, "what a peer keeps of its own for each member is small");
 
-static int compare_nodes(const struct node *a, const struct node *b)
-{
-    return ulid_compare(&a->member.id, &b->member.id);
-}
-
-TREE_DEFINE(node_tree, node, by_id, compare_nodes)
+/* What the verdict about a member says. Most members have none. */
+struct accusation {
+    struct ulid id; /* first, for the index */
+    uint64_t incarnation, stamp;
+    kith_time doubt_us; /* it came late, and does not count before; wall clock. 0: it counts */
+    bool holds;         /* it is neither deleted nor withdrawn */
+    bool for_good;      /* it says forgotten */
+};
 
 struct members {
-    struct node_tree nodes;  /* in order */
-    struct ulid_index index; /* the same, to find one */
-    size_t count, dead;
+    struct node **chunks;
+    uint32_t *by_id; /* the numbers of all nodes */
+    uint32_t *alive; /* for drawing one; in no order that means anything */
+    size_t room;     /* of both lists */
+    size_t count, alive_n, dead;
+    struct ulid_index nodes, accusations;
     kith_time due_us; /* nobody's time is over before, as members_overdue() means it; wall clock */
-    kith_time start_us;  /* when the last run's rows had been read; wall clock */
-    struct node **alive; /* for drawing one; in no order that means anything */
-    size_t alive_n, alive_cap;
+    kith_time start_us;     /* when the last run's rows had been read; wall clock */
     struct content *former; /* what the last ret_before points to */
     struct arena scratch;
 };
+
+static struct node *node_at(const struct members *m, uint32_t number)
+{
+    return number == NO_NODE ? NULL : &m->chunks[number / CHUNK_NODES][number % CHUNK_NODES];
+}
+
+static struct node *first_node(const struct members *m)
+{
+    return m->count ? node_at(m, m->by_id[0]) : NULL;
+}
+
+/* The place of an id in by_id, or where it would be inserted. */
+static size_t rank_of(const struct members *m, const struct ulid *id)
+{
+    size_t low = 0, high = m->count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (ulid_compare(&node_at(m, m->by_id[middle])->member.id, id) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static struct accusation *find_accusation(const struct members *m, const struct node *n)
+{
+    return (struct accusation *)(uintptr_t)ulid_index_find(&m->accusations, &n->member.id);
+}
+
+/* The content that its row is decoded from, and that it holds a reference to. NULL: it has no row. */
+static struct content *content_held(const struct node *n)
+{
+    return n->member.row ? ((const struct decoded *)n->member.row)->content : NULL;
+}
 
 struct members *members_new(void)
 {
@@ -64,19 +102,24 @@ struct members *members_new(void)
 
 void members_free(struct members *m)
 {
-    struct node *n, *next;
-
     if (!m)
         return;
-    TREE_FOREACH_SAFE(n, node_tree, &m->nodes, next)
-    {
-        TREE_REMOVE(node_tree, &m->nodes, n);
-        content_release(n->content);
-        mem_free(n);
+    for (struct node *n = first_node(m); n; n = node_at(m, n->next)) {
+        struct accusation *a = find_accusation(m, n);
+
+        if (a)
+            ulid_index_remove(&m->accusations, &a->id);
+        mem_free(a);
+        content_release(content_held(n));
     }
-    content_release(m->former);
-    ulid_index_deinit(&m->index);
+    for (size_t i = 0; i * CHUNK_NODES < m->count; i++)
+        mem_free(m->chunks[i]);
+    mem_free(m->chunks);
+    mem_free(m->by_id);
     mem_free(m->alive);
+    ulid_index_deinit(&m->nodes);
+    ulid_index_deinit(&m->accusations);
+    content_release(m->former);
     arena_deinit(&m->scratch);
     mem_free(m);
 }
@@ -129,6 +172,7 @@ static const struct member_row *decode(struct members *m, const struct row *row)
     uint8_t *at = (uint8_t *)d->addrs;
 
     d->row = r;
+    d->content = content;
     d->row.addrs = take_along(&at, r.addrs, addrs_bytes);
     d->row.addrs_n = known_addrs(d->addrs, r.addrs_n);
     d->row.tags = take_along(&at, r.tags, tags_bytes);
@@ -153,9 +197,10 @@ static void take_member_row(struct members *m, struct node *n, const struct row 
 {
     const struct member_row *before = n->member.row; /* stays as long as m->former */
 
-    m->former = n->content;
-    n->content = content_reference(content_of(row));
+    m->former = content_held(n);
     n->member.row = decode(m, row);
+    if (n->member.row)
+        (void)content_reference(content_of(row));
     n->member.incarnation = n->member.row ? row->version.major : 0;
     if (!before || !n->member.row || !same_addresses(before, n->member.row))
         n->member.way = 0;
@@ -175,7 +220,7 @@ static bool is_doubtful(const struct members *m, const struct node *n, const str
 {
     kith_time said_us = v->at_ms * KITH_MS;
 
-    return n->accused && !v->forgotten && n->member.state == MEMBER_STATE_ALIVE &&
+    return !v->forgotten && n->member.state == MEMBER_STATE_ALIVE &&
            said_us + MEMBERS_LATE < wall_us && n->member.changed_wall_us < said_us &&
            was_away(m, &row->origin, said_us);
 }
@@ -183,48 +228,50 @@ static bool is_doubtful(const struct members *m, const struct node *n, const str
 static void take_verdict(struct members *m, struct node *n, const struct row *row,
                          kith_time wall_us)
 {
+    struct accusation *a = find_accusation(m, n);
     struct verdict_row v = {0};
     struct wire_error err;
 
-    n->accused = (row->flags & ROW_TOMBSTONE) == 0;
-    if (n->accused) {
+    if (!a) {
+        a = mem_alloc(sizeof(*a));
+        a->id = n->member.id;
+        ulid_index_add(&m->accusations, &a->id);
+    }
+    a->holds = (row->flags & ROW_TOMBSTONE) == 0;
+    if (a->holds) {
         arena_reset(&m->scratch);
         int r = verdict_row_decode(&v, row->value, &m->scratch, &err);
         assert(r == 0);
         (void)r;
-        n->accused = !v.withdrawn;
+        a->holds = !v.withdrawn;
     }
-    n->doubt_us = is_doubtful(m, n, row, &v, wall_us) ? wall_us + MEMBERS_DOUBT : 0;
-    m->due_us = n->doubt_us ? kith_time_min(m->due_us, n->doubt_us) : m->due_us;
-    n->accused_for_good = v.forgotten;
-    n->verdict_incarnation = row->version.major;
-    n->verdict_stamp = row->version.minor;
+    a->doubt_us = a->holds && is_doubtful(m, n, row, &v, wall_us) ? wall_us + MEMBERS_DOUBT : 0;
+    m->due_us = a->doubt_us ? kith_time_min(m->due_us, a->doubt_us) : m->due_us;
+    a->for_good = v.forgotten;
+    a->incarnation = row->version.major;
+    a->stamp = row->version.minor;
 }
 
-/* It is forgotten until it has begun again, whatever its incarnation. */
-static bool is_forgotten(const struct node *n)
+/* It is forgotten until it has begun again, whatever its incarnation. `a` may be NULL, here and below. */
+static bool is_forgotten(const struct member *m, const struct accusation *a)
 {
-    const struct member_row *row = n->member.row;
-
-    return n->accused && n->accused_for_good && (!row || row->anew < n->verdict_stamp);
+    return a && a->holds && a->for_good && (!m->row || m->row->anew < a->stamp);
 }
 
-static bool stands(const struct node *n, uint64_t incarnation)
+static bool stands(const struct member *m, const struct accusation *a, uint64_t incarnation)
 {
-    return is_forgotten(n) ||
-           (n->accused && n->doubt_us == 0 && n->verdict_incarnation >= incarnation);
+    return is_forgotten(m, a) ||
+           (a && a->holds && a->doubt_us == 0 && a->incarnation >= incarnation);
 }
 
-static enum member_state derive(const struct node *n)
+static enum member_state derive(const struct member *m, const struct accusation *a)
 {
-    const struct member *m = &n->member;
-
     if (!m->row)
-        return n->accused ? MEMBER_STATE_DEAD : MEMBER_STATE_UNKNOWN;
-    if (m->row->left && !stands(n, m->incarnation + 1))
+        return a && a->holds ? MEMBER_STATE_DEAD : MEMBER_STATE_UNKNOWN;
+    if (m->row->left && !stands(m, a, m->incarnation + 1))
         return MEMBER_STATE_LEFT; /* whoever said goodbye is not to be called dead for its silence */
-    return m->row->back_ms > 0 || stands(n, m->incarnation) ? MEMBER_STATE_DEAD
-                                                            : MEMBER_STATE_ALIVE;
+    return m->row->back_ms > 0 || stands(m, a, m->incarnation) ? MEMBER_STATE_DEAD
+                                                               : MEMBER_STATE_ALIVE;
 }
 
 /* ---- those that said that they come back ---- */
@@ -260,10 +307,8 @@ kith_time members_back_us(const struct members *m, const struct member *member)
 
 void members_remembered(struct members *m, kith_time wall_us)
 {
-    struct node *n;
-
     m->start_us = wall_us;
-    TREE_FOREACH (n, node_tree, &m->nodes)
+    for (struct node *n = first_node(m); n; n = node_at(m, n->next))
         n->remembered = n->member.state == MEMBER_STATE_ALIVE;
 }
 
@@ -289,17 +334,13 @@ static void list_alive(struct members *m, struct node *n)
     if (alive == (n->alive_slot != 0))
         return;
     if (alive) {
-        if (m->alive_n == m->alive_cap) {
-            m->alive_cap = m->alive_cap ? 2 * m->alive_cap : 16;
-            m->alive = mem_grow(m->alive, m->alive_cap, sizeof(struct node *));
-        }
-        m->alive[m->alive_n++] = n;
-        n->alive_slot = (uint32_t)m->alive_n;
+        m->alive[m->alive_n++] = m->by_id[rank_of(m, &n->member.id)];
+        n->alive_slot = m->alive_n & INT32_MAX;
         return;
     }
-    struct node *last = m->alive[--m->alive_n];
+    uint32_t last = m->alive[--m->alive_n];
     m->alive[n->alive_slot - 1] = last;
-    last->alive_slot = n->alive_slot;
+    node_at(m, last)->alive_slot = n->alive_slot;
     n->alive_slot = 0;
 }
 
@@ -307,13 +348,13 @@ const struct member *members_draw(const struct members *m, struct rng *rng,
                                   const struct ulid *except)
 {
     const struct node *spared = (const struct node *)members_get(m, except);
-    size_t skip = spared && spared->alive_slot ? spared->alive_slot - 1 : SIZE_MAX;
+    size_t skip = spared && spared->alive_slot ? spared->alive_slot - 1u : SIZE_MAX;
     size_t n = m->alive_n - (skip != SIZE_MAX);
 
     if (n == 0)
         return NULL;
     size_t i = (size_t)rng_below(rng, n);
-    return &m->alive[i + (i >= skip)]->member;
+    return &node_at(m, m->alive[i + (i >= skip)])->member;
 }
 
 static bool is_dead(const struct member *m)
@@ -329,9 +370,10 @@ static void judge(struct members *m, struct node *n, kith_time wall_us)
     struct member *member = &n->member;
     enum member_state before = member->state;
     bool was_dead = is_dead(member);
+    const struct accusation *a = find_accusation(m, n);
 
-    member->state = derive(n);
-    member->forgotten = is_forgotten(n);
+    member->state = derive(member, a);
+    member->forgotten = is_forgotten(member, a);
     if (member->state != before)
         member->changed_wall_us = wall_us;
     expect(m, n, wall_us);
@@ -341,19 +383,20 @@ static void judge(struct members *m, struct node *n, kith_time wall_us)
 
 bool members_overdue(struct members *m, kith_time wall_us, struct member *ret_before)
 {
-    struct node *n;
-
     if (wall_us < m->due_us)
         return false;
     m->due_us = KITH_NEVER;
-    TREE_FOREACH (n, node_tree, &m->nodes) {
-        if (!n->member.restarting && !n->doubt_us)
+    for (struct node *n = first_node(m); n; n = node_at(m, n->next)) {
+        struct accusation *a = find_accusation(m, n);
+        kith_time doubt_us = a ? a->doubt_us : 0;
+
+        if (!n->member.restarting && !doubt_us)
             continue;
         *ret_before = n->member;
-        if (wall_us >= n->doubt_us)
-            n->doubt_us = 0;
-        else
-            m->due_us = kith_time_min(m->due_us, n->doubt_us);
+        if (wall_us < doubt_us)
+            m->due_us = kith_time_min(m->due_us, doubt_us);
+        else if (a)
+            a->doubt_us = 0;
         judge(m, n, wall_us);
         if (n->member.restarting != ret_before->restarting ||
             n->member.state != ret_before->state) {
@@ -371,7 +414,19 @@ kith_time members_deadline_wall(const struct members *m)
 
 static struct node *find(const struct members *m, const struct ulid *id)
 {
-    return (struct node *)(uintptr_t)ulid_index_find(&m->index, id);
+    return (struct node *)(uintptr_t)ulid_index_find(&m->nodes, id);
+}
+
+static void make_room(struct members *m)
+{
+    if (m->count == m->room) {
+        m->room += (m->room / 8 / CHUNK_NODES + 1) * CHUNK_NODES;
+        m->chunks = mem_grow(m->chunks, m->room / CHUNK_NODES, sizeof(struct node *));
+        m->by_id = mem_grow(m->by_id, m->room, sizeof(*m->by_id));
+        m->alive = mem_grow(m->alive, m->room, sizeof(*m->alive));
+    }
+    if (m->count % CHUNK_NODES == 0)
+        m->chunks[m->count / CHUNK_NODES] = mem_alloc(CHUNK_NODES * sizeof(struct node));
 }
 
 static struct node *find_or_add(struct members *m, const struct ulid *id)
@@ -380,10 +435,18 @@ static struct node *find_or_add(struct members *m, const struct ulid *id)
 
     if (n)
         return n;
-    n = mem_alloc(sizeof(*n));
+    uint32_t number = (uint32_t)m->count;
+    size_t rank = rank_of(m, id);
+
+    make_room(m);
+    n = node_at(m, number);
     n->member.id = *id;
-    TREE_INSERT(node_tree, &m->nodes, n);
-    ulid_index_add(&m->index, &n->member.id);
+    n->next = rank < m->count ? m->by_id[rank] : NO_NODE;
+    if (rank > 0)
+        node_at(m, m->by_id[rank - 1])->next = number;
+    memmove(m->by_id + rank + 1, m->by_id + rank, (m->count - rank) * sizeof(*m->by_id));
+    m->by_id[rank] = number;
+    ulid_index_add(&m->nodes, &n->member.id);
     m->count++;
     return n;
 }
@@ -448,16 +511,15 @@ const struct member *members_find(const struct members *m, struct bytes name_or_
 
 const struct member *members_first(const struct members *m)
 {
-    struct node *n = TREE_FIRST(node_tree, (struct node_tree *)(uintptr_t)&m->nodes);
+    struct node *n = first_node(m);
 
     return n ? &n->member : NULL;
 }
 
 const struct member *members_next(const struct members *m, const struct member *member)
 {
-    struct node *n = TREE_NEXT(node_tree, NULL, (struct node *)(uintptr_t)member);
+    struct node *n = node_at(m, ((const struct node *)member)->next);
 
-    (void)m;
     return n ? &n->member : NULL;
 }
 
@@ -494,7 +556,7 @@ void members_use_way(struct members *m, const struct ulid *id, uint32_t way)
     struct node *n = find(m, id);
 
     if (n)
-        n->member.way = way;
+        n->member.way = (uint16_t)way;
 }
 
 /* ---- addresses ---- */

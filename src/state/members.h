@@ -80,11 +80,11 @@ struct member {
     struct ulid id;
     /* ALIVE, DEAD or LEFT; UNKNOWN when nothing is known any more. Suspicion is gossip's own. */
     enum member_state state;
-    uint64_t incarnation;      /* of the member row; 0 when only a verdict is known */
-    kith_time changed_wall_us; /* when `state` last changed, as seen here */
+    uint16_t way; /* by which of its addresses it is talked to from here; 0: the first */
     bool forgotten;
-    bool restarting; /* dead by its own word, and expected back */
-    uint32_t way;    /* by which of its addresses it is talked to from here; 0: the first */
+    bool restarting;              /* dead by its own word, and expected back */
+    uint64_t incarnation;         /* of the member row; 0 when only a verdict is known */
+    kith_time changed_wall_us;    /* when `state` last changed, as seen here */
     const struct member_row *row; /* decoded; NULL when only a verdict is known */
 };
 
@@ -109,6 +109,7 @@ void members_remembered(struct members *m, kith_time wall_us);
 void members_heard(struct members *m, const struct ulid *id, const struct ulid *boot,
                    kith_time wall_us);
 
+/* A member stays at its address until members_free(). */
 const struct member *members_get(const struct members *m, const struct ulid *id);
 /* By ULID, else by name, of the living first; NULL: none, or several. */
 const struct member *members_find(const struct members *m, struct bytes name_or_id);

@@ -33,7 +33,7 @@ static const char usage[] =
     "otherwise, 2 on usage,\n"
     "77 when measured latencies are wanted and ../shared/data (or KITH_DATA) is not "
     "there.\n\n"
-    "  --peers N         hosts, 1 to 5000; by default each seed picks 3 to 20\n"
+    "  --peers N         hosts, 1 to 10000; by default each seed picks 3 to 20\n"
     "  --seed S          random seed (default 1); the same seed gives exactly the same "
     "run\n"
     "  --seeds COUNT     run S, S+1, ... (default 1)\n"
@@ -217,7 +217,7 @@ static int option(struct options *o, int c)
     case OPT_PEERS:
         return number(optarg, 1, WORLD_PEERS_MAX, &o->peers)
                    ? 0
-                   : 1 + wrong("peers", optarg, "1 to 5000");
+                   : 1 + wrong("peers", optarg, "1 to 10000");
     case OPT_SEED:
         return number(optarg, 1, UINT64_MAX, &o->seed)
                    ? 0
@@ -260,7 +260,7 @@ static int option(struct options *o, int c)
     case OPT_COUNT:
         return number(optarg, 1, WORLD_PEERS_MAX, &o->counters)
                    ? 0
-                   : 1 + wrong("count", optarg, "1 to 5000");
+                   : 1 + wrong("count", optarg, "1 to 10000");
     case OPT_TWICE:
         o->twice = true;
         return 0;

@@ -25,8 +25,8 @@ enum by { BY_PUB, BY_OWN, BY_THEIRS, BY_N };
 /* Records, one after the other. */
 struct pile {
     struct buf records;
-    uint32_t len[RELAY_MAX];
-    uint32_t n;
+    uint32_t *len;
+    uint32_t n, room;
 };
 
 struct relay {
@@ -58,12 +58,18 @@ struct relay *relay_new(struct core *core, const struct neighbours *links, struc
     return r;
 }
 
+static void pile_deinit(struct pile *p)
+{
+    buf_deinit(&p->records);
+    mem_free(p->len);
+}
+
 void relay_free(struct relay *r)
 {
-    buf_deinit(&r->news.records);
-    buf_deinit(&r->settled.records);
-    buf_deinit(&r->pushed.records);
-    buf_deinit(&r->told.records);
+    pile_deinit(&r->news);
+    pile_deinit(&r->settled);
+    pile_deinit(&r->pushed);
+    pile_deinit(&r->told);
     mem_free(r);
 }
 
@@ -76,6 +82,10 @@ static void pile_add(struct pile *p, struct bytes record, uint32_t max)
 {
     if (p->n >= max || p->records.len + record.len > RELAY_MAX_BYTES)
         return;
+    if (p->n == p->room) {
+        p->room = p->room ? 2 * p->room : 16;
+        p->len = mem_grow(p->len, p->room, sizeof(*p->len));
+    }
     buf_append(&p->records, record.data, record.len);
     p->len[p->n++] = (uint32_t)record.len;
 }

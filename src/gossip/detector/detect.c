@@ -290,21 +290,22 @@ void detect_member(struct detect *d, struct turn *t, const struct ulid *id)
 {
     bool self = ulid_equal(id, &d->core->self);
     bool in = self ? d->entered && !d->core->leaving : core_alive(d->core, id);
-    if (rings_set(d->rings, id, in)) {
+    const struct member *member = members_get(d->core->members, id);
+
+    if ((self || member) && rings_set(d->rings, self ? &d->core->self : &member->id, in)) {
         d->stale = true;
         d->closed = d->closed || !in;
     }
     struct probe_state *w = probe_state_find(&d->watches, id);
     if (!w)
         return;
-    if (!in) {
+    if (!in || !member) {
         drop(d, w);
         return;
     }
-    uint64_t incarnation = members_get(d->core->members, id)->incarnation;
-    if (incarnation == w->incarnation)
+    if (member->incarnation == w->incarnation)
         return;
-    w->incarnation = incarnation;
+    w->incarnation = member->incarnation;
     w->recalled = false;
     detect_calm(d, w);
     probe_state_hush(w);

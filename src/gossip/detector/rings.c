@@ -1,12 +1,7 @@
 /*
- * A ring is an array sorted by (hash, id). Finding is a binary search, a change moves the tail: for
- * 5,000 members that is 120 kB, less than what walking a tree costs in cache misses. Whoever comes in waits in a small
- * sorted list until somebody asks, or it is full: 5,000 who come in one after the other, as at the start, would else
- * move 150 MB.
- *
- * Who observes S is found by walking both rings from S. Each walk skips whom the other has taken, at
- * most K of them, so an observer follows S within 2 K places on one of
- * the rings. That bounds where one's subjects can stand, and makes the inverse cheap.
+ * The ring is an array of pointers to ids, sorted by (hash, id). Finding is a binary search that computes the hashes,
+ * and a change moves the tail. New members wait in a small sorted list until the ring is read, or the list is full:
+ * 5,000 that arrive one after the other, as at a start, would otherwise move 50 MB.
  */
 #include "gossip/detector/rings.h"
 
@@ -14,22 +9,12 @@
 
 #include <string.h>
 
-/* More would do as well, but half of a member's observers would then have no connection to the other
- * half. */
-#define RINGS_N 1
-
-struct place {
-    uint64_t hash;
-    struct ulid id;
-};
-
 #define FRESH_MAX 128
 
 struct rings {
-    struct place *ring[RINGS_N];
+    const struct ulid **ring;
     size_t count, cap;
-    struct place
-        *fresh[RINGS_N]; /* of FRESH_MAX: came in, and are not on the rings yet. NULL: none are */
+    const struct ulid **fresh; /* of FRESH_MAX, not on the ring yet. NULL: there are none */
     size_t fresh_n;
 };
 
@@ -40,10 +25,8 @@ struct rings *rings_new(void)
 
 void rings_free(struct rings *r)
 {
-    for (int i = 0; i < RINGS_N; i++)
-        mem_free(r->ring[i]);
-    for (int i = 0; i < RINGS_N; i++)
-        mem_free(r->fresh[i]);
+    mem_free(r->ring);
+    mem_free(r->fresh);
     mem_free(r);
 }
 
@@ -63,24 +46,28 @@ static uint64_t big_endian(const uint8_t b[8])
     return v;
 }
 
-static struct place place_of(const struct ulid *id, int ring)
+static uint64_t hash_of(const struct ulid *id)
 {
-    uint64_t h = mix(big_endian(id->b) + (uint64_t)(ring + 1) * UINT64_C(0x9e3779b97f4a7c15));
-    return (struct place){.hash = mix(h ^ big_endian(id->b + 8)), .id = *id};
+    return mix(mix(big_endian(id->b) + UINT64_C(0x9e3779b97f4a7c15)) ^ big_endian(id->b + 8));
 }
 
-static bool before(const struct place *a, const struct place *b)
+static bool before(const struct ulid *a, const struct ulid *b, uint64_t hash_b)
 {
-    return a->hash != b->hash ? a->hash < b->hash : ulid_compare(&a->id, &b->id) < 0;
+    uint64_t hash_a = hash_of(a);
+
+    return hash_a != hash_b ? hash_a < hash_b : ulid_compare(a, b) < 0;
 }
 
-/* Where the place is among n, or would be put. */
-static size_t find_among(const struct place *places, size_t n, const struct place *p)
+/* Where the id is among n, or would be put. */
+static size_t find(const struct ulid *const *ids, size_t n, const struct ulid *id)
 {
+    uint64_t hash = hash_of(id);
     size_t low = 0, high = n;
+
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (before(&places[middle], p))
+
+        if (before(ids[middle], id, hash))
             low = middle + 1;
         else
             high = middle;
@@ -88,87 +75,65 @@ static size_t find_among(const struct place *places, size_t n, const struct plac
     return low;
 }
 
-static size_t find(const struct rings *r, int ring, const struct place *p)
+static bool has(const struct ulid *const *ids, size_t n, const struct ulid *id)
 {
-    return find_among(r->ring[ring], r->count, p);
+    size_t i = find(ids, n, id);
+
+    return i < n && ulid_equal(ids[i], id);
 }
 
-static bool has_among(const struct place *places, size_t n, const struct place *p)
-{
-    size_t i = find_among(places, n, p);
-    return i < n && ulid_equal(&places[i].id, &p->id);
-}
-
-static bool has(const struct rings *r, const struct ulid *id)
-{
-    struct place p = place_of(id, 0);
-    return has_among(r->ring[0], r->count, &p) || has_among(r->fresh[0], r->fresh_n, &p);
-}
-
-/* From the last one on, so that nothing is in the way. */
-static void merge(struct place *places, size_t n, const struct place *fresh, size_t fresh_n)
-{
-    while (fresh_n > 0) {
-        bool old = n > 0 && before(&fresh[fresh_n - 1], &places[n - 1]);
-        places[n + fresh_n - 1] = old ? places[n - 1] : fresh[fresh_n - 1];
-        n -= old;
-        fresh_n -= !old;
-    }
-}
-
-/* All who came in take their places. To whoever asks, the rings are the same before and after. */
+/* Moves the new members onto the ring, from the last one on, so that each old one moves once. */
 static void settle(struct rings *r)
 {
-    size_t need = r->count + r->fresh_n;
+    size_t need = r->count + r->fresh_n, old_n = r->count;
+
     if (r->fresh_n == 0)
         return;
-    if (need > r->cap)
-        r->cap = need + need / 4 + 16;
-    for (int i = 0; i < RINGS_N; i++) {
-        r->ring[i] = mem_grow(r->ring[i], r->cap, sizeof(*r->ring[i]));
-        merge(r->ring[i], r->count, r->fresh[i], r->fresh_n);
-        mem_free(r->fresh[i]);
-        r->fresh[i] = NULL;
+    if (need > r->cap) {
+        r->cap = need + need / 8 + 16;
+        r->ring = mem_grow(r->ring, r->cap, sizeof(struct ulid *));
     }
+    for (; r->fresh_n > 0; r->fresh_n--) {
+        const struct ulid *id = r->fresh[r->fresh_n - 1];
+        size_t at = find(r->ring, old_n, id);
+
+        memmove(r->ring + at + r->fresh_n, r->ring + at, (old_n - at) * sizeof(struct ulid *));
+        r->ring[at + r->fresh_n - 1] = id;
+        old_n = at;
+    }
+    mem_free(r->fresh);
+    r->fresh = NULL;
     r->count = need;
-    r->fresh_n = 0;
 }
 
-static void insert(struct rings *r, int ring, const struct ulid *id)
+static void insert(struct rings *r, const struct ulid *id)
 {
-    struct place p = place_of(id, ring);
-    if (!r->fresh[ring])
-        r->fresh[ring] = mem_grow(NULL, FRESH_MAX, sizeof(p));
-    struct place *fresh = r->fresh[ring];
-    size_t i = find_among(fresh, r->fresh_n, &p);
-    memmove(fresh + i + 1, fresh + i, (r->fresh_n - i) * sizeof(p));
-    fresh[i] = p;
+    if (r->fresh_n == FRESH_MAX)
+        settle(r);
+    if (!r->fresh)
+        r->fresh = mem_grow(NULL, FRESH_MAX, sizeof(struct ulid *));
+    size_t i = find(r->fresh, r->fresh_n, id);
+
+    memmove(r->fresh + i + 1, r->fresh + i, (r->fresh_n++ - i) * sizeof(struct ulid *));
+    r->fresh[i] = id;
 }
 
-static void take_out(struct rings *r, int ring, const struct ulid *id)
+static void take_out(struct rings *r, const struct ulid *id)
 {
-    struct place p = place_of(id, ring);
-    size_t i = find(r, ring, &p);
-    struct place *places = r->ring[ring];
-    memmove(places + i, places + i + 1, (r->count - i - 1) * sizeof(*places));
+    settle(r);
+    size_t i = find(r->ring, r->count, id);
+
+    memmove(r->ring + i, r->ring + i + 1, (--r->count - i) * sizeof(struct ulid *));
 }
 
 bool rings_set(struct rings *r, const struct ulid *id, bool in)
 {
-    if (has(r, id) == in)
+    if ((has(r->ring, r->count, id) || has(r->fresh, r->fresh_n, id)) == in)
         return false;
-    if (!in || r->fresh_n == FRESH_MAX)
-        settle(r);
-    for (int i = 0; i < RINGS_N; i++) {
-        if (in)
-            insert(r, i, id);
-        else
-            take_out(r, i, id);
-    }
     if (in)
-        r->fresh_n++;
+        insert(r, id);
     else
-        r->count--;
+        take_out(r, id);
     return true;
 }
 
@@ -186,7 +151,7 @@ uint32_t rings_arc(const struct rings *r, const struct ulid *id)
 
     for (size_t members = r->count + r->fresh_n; members >= (size_t)2 * RINGS_ARC; members /= 2)
         within_arc >>= 1;
-    return (uint32_t)(place_of(id, 0).hash >> 32) & ~within_arc;
+    return (uint32_t)(hash_of(id) >> 32) & ~within_arc;
 }
 
 static bool among(const struct ulid *ids, size_t n, const struct ulid *id)
@@ -198,46 +163,16 @@ static bool among(const struct ulid *ids, size_t n, const struct ulid *id)
     return false;
 }
 
-/* A walk along a ring: yields each member once, from the one after the start on. */
-struct walk {
-    const struct place *places;
-    size_t next, left, count;
-};
-
-static struct walk walk_from(const struct rings *r, int ring, const struct ulid *id)
-{
-    struct place p = place_of(id, ring);
-    return (struct walk){
-        .places = r->ring[ring], .next = find(r, ring, &p), .left = r->count, .count = r->count};
-}
-
-static bool walk_next(struct walk *w, const struct ulid *self, const struct ulid *taken,
-                      size_t taken_n, struct ulid *ret)
-{
-    while (w->left > 0) {
-        const struct ulid *id = &w->places[w->next % w->count].id;
-        w->next++;
-        w->left--;
-        if (ulid_equal(id, self) || among(taken, taken_n, id))
-            continue;
-        *ret = *id;
-        return true;
-    }
-    return false;
-}
-
 size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_OBSERVERS])
 {
-    struct walk walks[RINGS_N];
-    size_t n = 0;
     settle(r);
-    size_t wanted = rings_wanted(r->count);
-    for (int i = 0; i < RINGS_N; i++)
-        walks[i] = walk_from(r, i, id);
-    for (int i = 0; n < wanted; i = (i + 1) % RINGS_N) {
-        if (!walk_next(&walks[i], id, ret, n, &ret[n]))
-            break; /* both rings hold the same members: nobody is left on the other one either */
-        n++;
+    size_t wanted = rings_wanted(r->count), own = find(r->ring, r->count, id), n = 0;
+
+    for (size_t i = 0; i < r->count && n < wanted; i++) {
+        const struct ulid *observer = r->ring[(own + i) % r->count];
+
+        if (!ulid_equal(observer, id))
+            ret[n++] = *observer;
     }
     return n;
 }
@@ -245,21 +180,15 @@ size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[R
 size_t rings_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_SUBJECTS])
 {
     struct ulid observers[RINGS_OBSERVERS];
-    size_t n = 0;
-    settle(r);
-    size_t wanted = rings_wanted(r->count);
-    size_t steps = r->count < 2 * wanted ? r->count : 2 * wanted;
 
-    for (int ring = 0; ring < RINGS_N; ring++) {
-        struct place p = place_of(id, ring);
-        size_t own = find(r, ring, &p);
-        for (size_t i = 1; i <= steps; i++) {
-            const struct ulid *s = &r->ring[ring][(own + r->count - i) % r->count].id;
-            if (ulid_equal(s, id) || among(ret, n, s) || n == RINGS_SUBJECTS)
-                continue;
-            if (among(observers, rings_observers(r, s, observers), id))
-                ret[n++] = *s;
-        }
+    settle(r);
+    size_t wanted = rings_wanted(r->count), own = find(r->ring, r->count, id), n = 0;
+
+    for (size_t i = 1; i <= wanted && i < r->count; i++) {
+        const struct ulid *subject = r->ring[(own + r->count - i) % r->count];
+
+        if (among(observers, rings_observers(r, subject, observers), id))
+            ret[n++] = *subject;
     }
     return n;
 }

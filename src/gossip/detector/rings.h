@@ -29,7 +29,7 @@ void rings_free(struct rings *r);
 /* K for so many members; fewer observe each where there are no more others. */
 size_t rings_wanted(size_t members);
 
-/* Takes a member in or out; doing so twice changes nothing. True: it did. */
+/* Takes a member in or out; doing so twice changes nothing. True: it did. `id` is borrowed while the member is in. */
 bool rings_set(struct rings *r, const struct ulid *id, bool in);
 
 /* The observers of a member, whether or not it is on the rings itself; itself never among them. In the

@@ -13,13 +13,20 @@ static struct ulid id_of(unsigned n)
     return id;
 }
 
+/* The rings borrow the ids. */
+static bool put_in(struct rings *r, unsigned n)
+{
+    static struct ulid ids[1000];
+    assert_in_range(n, 0, sizeof(ids) / sizeof(ids[0]) - 1);
+    ids[n] = id_of(n);
+    return rings_set(r, &ids[n], true);
+}
+
 static struct rings *rings_of(unsigned n)
 {
     struct rings *r = rings_new();
-    for (unsigned i = 0; i < n; i++) {
-        struct ulid id = id_of(i);
-        assert_true(rings_set(r, &id, true));
-    }
+    for (unsigned i = 0; i < n; i++)
+        assert_true(put_in(r, i));
     return r;
 }
 
@@ -96,10 +103,8 @@ static void the_order_of_arrival_does_not_matter(void **unused)
 {
     (void)unused;
     struct rings *a = rings_of(40), *b = rings_new();
-    for (unsigned i = 60; i-- > 0;) {
-        struct ulid id = id_of(i);
-        rings_set(b, &id, true);
-    }
+    for (unsigned i = 60; i-- > 0;)
+        put_in(b, i);
     for (unsigned i = 40; i < 60; i++) {
         struct ulid id = id_of(i);
         assert_true(rings_set(b, &id, false));
