@@ -36,8 +36,7 @@ static kith_time first_patience(const struct detect *d, const struct probe_state
 }
 
 /*
- * How long an answer of it may take now. When others miss it as well it is not for this peer's local health that it is
- * late.
+ * How long an answer of it may take now. When others miss it as well, this peer's doubt is not the reason.
  */
 static kith_time detect_timeout(const struct detect *d, const struct probe_state *w,
                                 kith_time now_us)
@@ -45,7 +44,7 @@ static kith_time detect_timeout(const struct detect *d, const struct probe_state
     kith_time floor_us = d->core->wan ? PATIENCE_WAN : PATIENCE_LAN;
     kith_time patience_us = first_patience(d, w, floor_us);
     return failure_quorum_doubts(w, now_us) >= DETECT_CONFIRMED
-               ? patience_us
+               ? patience_us + local_health_allowance(&d->local_health)
                : local_health_stretch(&d->local_health, patience_us);
 }
 
@@ -471,6 +470,7 @@ static void tick(struct detect *d, struct turn *t, kith_time at_us)
     }
     if (probed > 0 && t->now_us - at_us > (kith_time)d->core->counts.probe_late_us)
         d->core->counts.probe_late_us = (uint64_t)(t->now_us - at_us);
+    local_health_late(&d->local_health, t->now_us - at_us);
     local_health_round(&d->local_health, probed, missed);
     d->core->counts.doubt = d->local_health.doubt;
     if (4 * missed > probed)

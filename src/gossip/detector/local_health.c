@@ -24,7 +24,22 @@ void local_health_round(struct local_health *s, size_t probed, size_t missed)
         s->doubt--;
 }
 
+void local_health_late(struct local_health *s, kith_time late_us)
+{
+    /* One late round is a pause. It takes two in a row to show a shortage. */
+    kith_time both_us = kith_time_min(kith_time_min(late_us, s->late_us), LOCAL_HEALTH_PAUSE);
+    kith_time faded_us = s->lag_us - s->lag_us / 8;
+
+    s->lag_us = both_us > faded_us ? both_us : faded_us;
+    s->late_us = late_us;
+}
+
+kith_time local_health_allowance(const struct local_health *s)
+{
+    return s->lag_us < LOCAL_HEALTH_LAG_MIN ? 0 : LOCAL_HEALTH_LAG_TIMES * s->lag_us;
+}
+
 kith_time local_health_stretch(const struct local_health *s, kith_time patience_us)
 {
-    return patience_us * (1 + (kith_time)s->doubt);
+    return patience_us * (1 + (kith_time)s->doubt) + local_health_allowance(s);
 }

@@ -6,7 +6,10 @@
  * Pause: a peer that did not run for a while (stopped, swapped out, a sleeping laptop) has a backlog of responses.
  * Nothing counts as missed until it has had time to read them. Doubt: a peer that misses most of the members that it
  * probes extends its timeouts, as Lifeguard does (Dadgar, Phillips and Currey, 2017), by a factor of up to
- * LOCAL_HEALTH_DOUBT_MAX.
+ * LOCAL_HEALTH_DOUBT_MAX. Lag: a peer whose rounds keep starting late is short of CPU time. A probe and its response
+ * wait for a CPU several times, in the threads of both peers, and a busy thread waits longest. Hosts are often
+ * overloaded together, by one deploy or on one hypervisor, so their agreement does not rule that out. Such a peer adds
+ * a multiple of its lag to its timeouts. A peer that runs on time adds nothing.
  */
 #include "base/time.h"
 
@@ -19,9 +22,14 @@
 #define LOCAL_HEALTH_GRACE KITH_SEC
 /* More would find a cut into halves too late. */
 #define LOCAL_HEALTH_DOUBT_MAX 2
+/* A smaller lag is the noise of any scheduler. A larger one than LOCAL_HEALTH_PAUSE counts as that. */
+#define LOCAL_HEALTH_LAG_MIN   (20 * KITH_MS)
+#define LOCAL_HEALTH_LAG_TIMES 12
 
 struct local_health { /* a zeroed one is valid */
     kith_time grace_until_us;
+    kith_time late_us; /* of the previous round */
+    kith_time lag_us;
     unsigned doubt; /* 0: none */
 };
 
@@ -32,6 +40,11 @@ bool local_health_in_grace(const struct local_health *s, kith_time now_us);
 
 /* Once each round: how many it probes, and how many of those it misses. */
 void local_health_round(struct local_health *s, size_t probed, size_t missed);
+/* Once each round: how long after its time it began. */
+void local_health_late(struct local_health *s, kith_time late_us);
+/* What the lag adds to a timeout. */
+kith_time local_health_allowance(const struct local_health *s);
+/* A timeout, extended for both doubt and lag. */
 kith_time local_health_stretch(const struct local_health *s, kith_time patience_us);
 
 #endif

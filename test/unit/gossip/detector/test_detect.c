@@ -53,6 +53,43 @@ static void a_silent_peer_is_found_within_three_and_a_half_seconds(void **unused
     }
 }
 
+/* All hosts but one get a CPU only every 330 ms. */
+static void starve(struct cluster *c, size_t except, kith_time for_us)
+{
+    for (kith_time until_us = c->now_us + for_us; c->now_us < until_us;) {
+        for (size_t i = 0; i < c->n; i++) {
+            if (i != except)
+                node_pause(c, i);
+        }
+        cluster_run(c, 320 * KITH_MS);
+        for (size_t i = 0; i < c->n; i++) {
+            if (i != except)
+                node_resume(c, i);
+        }
+        cluster_run(c, 10 * KITH_MS);
+    }
+}
+
+static void starved_observers_wait_longer_and_still_find_a_silent_peer(void **unused)
+{
+    (void)unused;
+    for (size_t n = 3; n <= 27; n *= 3) {
+        struct cluster *c = running(n);
+        size_t slow = n - 1;
+        starve(c, slow, 40 * KITH_SEC);
+        node_pause(c, slow);
+        starve(c, slow, 3 * KITH_SEC);
+        node_resume(c, slow);
+        starve(c, slow, 10 * KITH_SEC);
+        assert_int_equal(cluster_count(c, "gossip.verdicts_written"), 0);
+
+        node_vanish(c, slow);
+        starve(c, slow, 8 * KITH_SEC);
+        assert_int_equal(node_sees(c, 0, slow), MEMBER_STATE_DEAD);
+        cluster_free(c);
+    }
+}
+
 static void a_verdict_lists_as_many_observers_as_it_takes(void **unused)
 {
     (void)unused;
@@ -547,6 +584,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_killed_peer_is_found_within_a_second),
         cmocka_unit_test(a_silent_peer_is_found_within_three_and_a_half_seconds),
+        cmocka_unit_test(starved_observers_wait_longer_and_still_find_a_silent_peer),
         cmocka_unit_test(a_verdict_lists_as_many_observers_as_it_takes),
         cmocka_unit_test(a_restarted_peer_is_back_everywhere_within_two_seconds),
         cmocka_unit_test(a_restart_at_once_is_seen_as_one),

@@ -34,11 +34,30 @@ static void one_that_misses_most_doubts_itself_up_to_a_bound(void **unused)
     assert_int_equal(s.doubt, 0);
 }
 
+static void only_a_lasting_lag_extends_timeouts_and_it_fades(void **unused)
+{
+    (void)unused;
+    struct local_health s = {0};
+    for (int i = 0; i < 10; i++)
+        local_health_late(&s, LOCAL_HEALTH_LAG_MIN - 1);
+    assert_int_equal(local_health_stretch(&s, KITH_SEC), KITH_SEC);
+    local_health_late(&s, KITH_MIN); /* a pause */
+    assert_int_equal(local_health_stretch(&s, KITH_SEC), KITH_SEC);
+
+    local_health_late(&s, KITH_MIN);
+    assert_int_equal(local_health_stretch(&s, KITH_SEC),
+                     KITH_SEC + LOCAL_HEALTH_LAG_TIMES * LOCAL_HEALTH_PAUSE);
+    for (int i = 0; i < 30; i++)
+        local_health_late(&s, 0);
+    assert_int_equal(local_health_allowance(&s), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_that_is_run_late_has_been_paused_once),
         cmocka_unit_test(one_that_misses_most_doubts_itself_up_to_a_bound),
+        cmocka_unit_test(only_a_lasting_lag_extends_timeouts_and_it_fades),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
