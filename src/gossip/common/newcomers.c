@@ -25,6 +25,15 @@ void newcomers_add(struct newcomers *g, kith_time now_us, uint64_t route, uint64
     g->list[g->n++].until_us = now_us + NEWCOMERS_STAY;
 }
 
+bool newcomers_has(const struct newcomers *g, uint64_t route, kith_time since_us)
+{
+    for (uint32_t i = 0; i < g->n; i++) {
+        if (g->list[i].route == route)
+            return g->list[i].until_us - NEWCOMERS_STAY > since_us;
+    }
+    return false;
+}
+
 bool newcomers_any(struct newcomers *g, kith_time now_us)
 {
     while (g->n > 0 && g->list[0].until_us <= now_us)

@@ -144,6 +144,9 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
         welcome(h, t, in, &sender->key, /* node= */ false);
         return;
     }
+    if (members_count(h->core->members) >= HELLO_LARGE_MEMBERS &&
+        newcomers_has(&h->core->guests, in->route, t->now_us - HELLO_LARGE_EVERY))
+        return;
     /* Without keys all share one bucket, which only loopback can fill. */
     if ((!h->core->insecure &&
          !token_bucket_take(own, key_rate, t->now_us, 1, /* reserve_permille= */ 0)) ||

@@ -14,6 +14,10 @@
 /* Of rows in one answer; what is more comes by repair. */
 #define HELLO_ROWS_BYTES (2u << 20)
 #define HELLO_ROWS_MAX   4096
+/* A host repeats its hello while it waits. From so many members on the response is large, and a copy for each repeat
+ * would only slow a busy seed further. So a connection then gets one response in this time. */
+#define HELLO_LARGE_MEMBERS 32
+#define HELLO_LARGE_EVERY   (2 * KITH_SEC)
 
 /* What the cluster is, to one who asks to be let in. */
 struct hello_context {

@@ -444,11 +444,14 @@ static void say_alone(struct joiner *j, struct turn *t)
 
 static void try_seed(struct joiner *j, struct turn *t, struct seed *s)
 {
-    bool wanted = !j->core->member || seeds_wants(&j->seeds, s, j->core->members, t->now_us) ||
-                  first_start_awaits(j->core, s) || first_start_doubts_set(j->core);
-    if (wanted)
+    struct core *c = j->core;
+    bool has_turn = seeds_has_turn(s, c->members, t->rng);
+    bool lost = c->member && seeds_wants(&j->seeds, s, c->members, t->now_us);
+    bool needed = !c->member || first_start_awaits(c, s) || first_start_doubts_set(c);
+
+    if (needed || (lost && has_turn))
         say_hello(j, t, s);
-    seeds_asked(s, t->now_us, wanted, j->core->member, t->rng);
+    seeds_asked(s, t->now_us, needed || lost, c->member, t->rng);
 }
 
 /* A newcomer on the connection of its hello, one that is back on one that is to stand. */

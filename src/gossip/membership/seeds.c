@@ -99,6 +99,7 @@ int seeds_add(struct seeds *s, kith_time now_us, struct bytes uri)
     }
     seed->every_us = SEEDS_FIRST;
     seed->at_us = now_us;
+    seed->of_member = false;
     return 0;
 }
 
@@ -164,6 +165,7 @@ void seeds_answered(struct seed *seed, kith_time now_us, const struct ulid *who)
 {
     seed->who = seed->answered = *who;
     seed->named_us = now_us + SEEDS_NAMED;
+    seed->of_member = true;
 }
 
 static bool lives(const struct member *m)
@@ -184,6 +186,13 @@ static bool answers_to_name(const struct seeds *s, const struct seed *seed,
            (!ulid_equal(&seed->who, &s->self) || members_alive(members) > 1);
 }
 
+bool seeds_has_turn(const struct seed *seed, const struct members *members, struct rng *rng)
+{
+    size_t alive = members_alive(members);
+
+    return !seed->of_member || alive <= SEEDS_ASKERS || rng_below(rng, alive) < SEEDS_ASKERS;
+}
+
 /* Nearly always it is whoever did a second ago. */
 bool seeds_wants(const struct seeds *s, struct seed *seed, const struct members *members,
                  kith_time now_us)
@@ -191,13 +200,17 @@ bool seeds_wants(const struct seeds *s, struct seed *seed, const struct members 
     struct bytes uri = bytes_str(seed->uri);
     if (answers(s, members_get(members, &seed->who), uri)) {
         seed->named_us = 0;
+        seed->of_member = true;
         return false;
     }
     if (answers_to_name(s, seed, members, now_us))
         return false;
     const struct member *m = members_first(members);
-    while (m && !answers(s, m, uri))
-        m = members_next(members, m);
+    for (; m; m = members_next(members, m)) {
+        seed->of_member = seed->of_member || (m->row && lists(m, uri));
+        if (answers(s, m, uri))
+            break;
+    }
     seed->who = m ? m->id : (struct ulid){{0}};
     return m == NULL;
 }

@@ -9,13 +9,17 @@
  * A member that responds at a name, or behind a router, does not list that seed among its addresses. It is assumed to
  * be there for a while. It may be this peer itself, which then receives its own hello. A seed that is one of this
  * peer's own addresses is excluded immediately.
+ *
+ * All members usually have the same seeds, and each response lists all members. If all asked a seed that they have
+ * lost, it would be overloaded when it returns, and be declared dead again. So only about SEEDS_ASKERS of them do.
  */
 #include "base/buf.h"
 #include "base/rng.h"
 #include "state/members.h"
 #include "wire/event.h"
 
-#define SEEDS_MAX 128
+#define SEEDS_MAX    128
+#define SEEDS_ASKERS 8
 /* The first try of a seed, and the longest distance of two. */
 #define SEEDS_FIRST   (200 * KITH_MS)
 #define SEEDS_LONGEST (4 * KITH_SEC)
@@ -36,6 +40,7 @@ struct seed {
     struct ulid who;      /* answered there when last looked at; zero */
     struct ulid answered; /* the last host that answered this one's hello there; zero: none */
     kith_time named_us;   /* it did so to a name, which is not doubted before then */
+    bool of_member;       /* a member was found to be there, since the seed was last added */
 };
 
 struct seeds { /* a zeroed one is valid and empty */
@@ -64,6 +69,9 @@ void seeds_stagger(struct seeds *s, kith_time now_us, struct rng *rng);
 struct seed *seeds_find(struct seeds *s, struct bytes uri);
 /* This member answered there, or this very peer. */
 void seeds_answered(struct seed *seed, kith_time now_us, const struct ulid *who);
+/* It is this peer's turn to ask, if the seed is wanted. Call it before seeds_wants(), so that a seed that was just
+ * added is always asked once. */
+bool seeds_has_turn(const struct seed *seed, const struct members *members, struct rng *rng);
 /* It is to be asked: no live member is known to answer there. */
 bool seeds_wants(const struct seeds *s, struct seed *seed, const struct members *members,
                  kith_time now_us);

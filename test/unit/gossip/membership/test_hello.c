@@ -161,6 +161,31 @@ static void a_stranger_is_read_at_a_bounded_rate(void **state)
     porch_deinit(&p);
 }
 
+static void a_large_response_is_not_repeated_at_once(void **state)
+{
+    (void)state;
+    struct porch p;
+    struct hello_ok ok;
+    struct arena mem = {0};
+    struct member before;
+
+    porch_init(&p, PRINCIPAL_KIND_NODE);
+    for (uint8_t i = 0; i < HELLO_LARGE_MEMBERS; i++) {
+        struct ulid id = {{9, i}};
+        struct row row = {
+            .table = TABLE_ID_VERDICT, .key = ulid_bytes(&id), .flags = ROW_TOMBSTONE};
+
+        (void)members_changed(p.core.members, &row, p.turn.wall_us, &before);
+    }
+    assert_int_equal(knock(&p, &ok, &mem), WIRE_HELLO_OK);
+    p.turn.now_us += HELLO_LARGE_EVERY - 1;
+    assert_int_equal(knock(&p, &ok, &mem), 0);
+    p.turn.now_us += 1;
+    assert_int_equal(knock(&p, &ok, &mem), WIRE_HELLO_OK);
+    arena_deinit(&mem);
+    porch_deinit(&p);
+}
+
 /* Each run of `kith -a ADDR` says hello; a script runs many. */
 static void an_admitted_operator_is_never_slowed_down(void **state)
 {
@@ -227,6 +252,7 @@ int main(void)
         cmocka_unit_test(a_node_gets_the_ring_and_the_rows),
         cmocka_unit_test(an_operator_gets_neither),
         cmocka_unit_test(a_stranger_is_read_at_a_bounded_rate),
+        cmocka_unit_test(a_large_response_is_not_repeated_at_once),
         cmocka_unit_test(an_admitted_operator_is_never_slowed_down),
         cmocka_unit_test(an_answer_of_a_revoked_member_is_not_read),
     };

@@ -1,4 +1,5 @@
 #include "cluster.h"
+#include "gossip/membership/seeds.h"
 #include "test.h"
 
 static void a_founder_is_a_cluster_of_one(void **unused)
@@ -278,6 +279,30 @@ static void a_founder_with_a_wrong_clock_keeps_nobody_out(void **unused)
     }
 }
 
+static void a_large_cluster_does_not_flood_a_seed_that_returns(void **unused)
+{
+    (void)unused;
+    struct cluster *c = cluster_new(80);
+    for (size_t i = 0; i < c->n; i++) {
+        node_token(c, i, /* founder= */ i == 0, cluster_wall(c) + KITH_HOUR);
+        node_seeds(c, i, "0");
+    }
+    cluster_start_all(c);
+    assert_true(cluster_agrees(c, 20 * KITH_SEC));
+    cluster_run(c, 10 * KITH_SEC);
+    node_kill(c, 0);
+    assert_true(cluster_sees(c, 0, MEMBER_STATE_DEAD, 10 * KITH_SEC) > 0);
+    uint64_t before = cluster_count(c, "hellos_sent");
+    cluster_run(c, 40 * KITH_SEC);
+    /* Every member that asks does so 12 times. */
+    assert_in_range(cluster_count(c, "hellos_sent") - before, 6 * SEEDS_ASKERS, 18 * SEEDS_ASKERS);
+
+    node_seeds(c, 0, "");
+    node_start(c, 0);
+    assert_true(cluster_agrees(c, 5 * KITH_SEC));
+    cluster_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +319,7 @@ int main(void)
         cmocka_unit_test(a_founder_with_a_wrong_clock_keeps_nobody_out),
         cmocka_unit_test(all_restarted_at_once_are_one_cluster_again),
         cmocka_unit_test(seeds_may_all_be_down_and_come_back),
+        cmocka_unit_test(a_large_cluster_does_not_flood_a_seed_that_returns),
         cmocka_unit_test(joining_gets_through_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
