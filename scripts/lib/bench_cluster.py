@@ -24,12 +24,14 @@ INSTANCES_PER_HOST = 10
 INSTANCES_PER_SERVICE = 10
 DEPLOY_HOSTS, DEPLOY_MUST_S = 120, 10
 LOSS_HOSTS, LOSS_IDLE_S, LOSS_MUST_S = 250, 600, 15
-JOINING_AT_ONCE = 10
-SPARE_CPU = 0.15
+GROWTH = 10  # hosts in a step
+CROWDED_HOSTS, JOINING_WHEN_CROWDED = 120, 2  # idle daemons then leave too little CPU time for a whole step at once
+SPARE_CPU, SPARE_WAIT_S = 0.15, 20
 SETTLE_S = 10  # after the start, so that joins do not count as work of a deploy or of an idle daemon
 POLL_S = 0.2
 TIMEOUT_S = 600
-DEATH = re.compile(r"Z \w+ +\S+ is dead$", re.M)
+FALSELY_DEAD = "live hosts declared dead "
+DEATH = re.compile(r"Z \w+ +(\S+) is dead$", re.M)
 
 
 class OwnProcesses(Host):
@@ -53,6 +55,7 @@ class LargeCluster(Cluster):
     def __init__(self, hosts: Namespaces) -> None:
         super().__init__(hosts.count, net=hosts.net)
         self.hosts = hosts
+        self.log_offsets: dict[str, int] = {}
         self.peers = [OwnProcesses(self, number) for number in range(1, hosts.count + 1)]
 
     def power_off(self, peers: list[Any]) -> None:
@@ -72,12 +75,14 @@ class LargeCluster(Cluster):
     def cpu_seconds(self) -> float:
         return float(sum(procfs.cpu_seconds(peer.daemon_pid) for peer in self.running()))
 
-    def deaths(self, peers: list[Any]) -> list[str]:
-        """The log lines in which these hosts call another one dead."""
-        found = []
-        for peer in peers:
-            with open(peer.log, encoding="utf-8", errors="replace") as file:
-                found += DEATH.findall(file.read())
+    def take_deaths(self) -> set[str]:
+        """The hosts that any running one has logged as dead since the previous call."""
+        found: set[str] = set()
+        for peer in self.running():
+            with open(peer.log, "rb") as file:
+                file.seek(self.log_offsets.get(peer.name, 0))
+                found.update(DEATH.findall(file.read().decode(errors="replace")))
+                self.log_offsets[peer.name] = file.tell()
         return found
 
 
@@ -107,38 +112,57 @@ def wait_for_spare_cpu() -> None:
         idle_after, all_after = ticks()
         return idle_after - idle_before >= SPARE_CPU * (all_after - all_before)
 
-    wait("this machine to have CPU time to spare", has_spare, TIMEOUT_S)
+    for _ in range(SPARE_WAIT_S):
+        if has_spare():
+            return
+
+
+def join(cluster: LargeCluster, peers: list[Any]) -> None:
+    at_once = GROWTH if len(cluster.running()) < CROWDED_HOSTS else JOINING_WHEN_CROWDED
+    for first in range(0, len(peers), at_once):
+        for peer in peers[first:first + at_once]:
+            peer.start()
+        wait("the new hosts to join", lambda: alive(peer) == len(cluster.running()), TIMEOUT_S, POLL_S)  # noqa: B023
+        wait_for_spare_cpu()
 
 
 @contextlib.contextmanager
-def started(count: int) -> Iterator[LargeCluster]:
+def started(count: int, with_instances: bool = False) -> Iterator[LargeCluster]:
+    """Instances are added as the cluster grows. One deploy on all 250 hosts would saturate two cores for many minutes."""
     with Namespaces(count) as hosts, LargeCluster(hosts) as cluster:
         pin_neighbours(hosts)
         for peer in cluster.peers:
             cluster.token(peer.number)
-        for first in range(0, count, JOINING_AT_ONCE):
-            for peer in cluster.peers[first:first + JOINING_AT_ONCE]:
-                peer.start()
-            wait("the new hosts to join", lambda: alive(cluster.peers[0]) == len(cluster.running()), TIMEOUT_S, POLL_S)
-            wait_for_spare_cpu()
+        for first in range(0, count, GROWTH):
+            join(cluster, cluster.peers[first:first + GROWTH])
+            if with_instances:
+                instances = len(cluster.running()) * INSTANCES_PER_HOST
+                apply_services(cluster, instances, first * INSTANCES_PER_HOST)
+                wait_healthy(cluster.running()[-1], instances)
+                wait_for_spare_cpu()
+            print(f"{len(cluster.running())} hosts run", flush=True)
         for peer in cluster.peers:
             wait(f"{peer.name} to see all hosts", lambda: alive(peer) == count, TIMEOUT_S, POLL_S)
         time.sleep(SETTLE_S)
         yield cluster
 
 
+def wait_healthy(peer: Peer, instances: int) -> None:
+    wait(f"{peer.name} to see {instances} healthy instances",
+         lambda: sum(min(service["healthy"], service["count"]) for service in peer.ask("services")) == instances, TIMEOUT_S, POLL_S)
+
+
 def wait_healthy_everywhere(cluster: LargeCluster, instances: int) -> None:
     """Asks one host after the other, so the result is late by up to one such round."""
     for peer in cluster.running():
-        wait(f"{peer.name} to see {instances} healthy instances",
-             lambda: sum(min(service["healthy"], service["count"]) for service in peer.ask("services")) == instances, TIMEOUT_S, POLL_S)
+        wait_healthy(peer, instances)
 
 
-def apply_services(cluster: LargeCluster, instances: int) -> None:
+def apply_services(cluster: LargeCluster, instances: int, existing: int = 0) -> None:
     path = os.path.join(cluster.folder, "services.yaml")
     with open(path, "w", encoding="utf-8") as file:
         file.writelines(f"---\nservice: service-{number}\ncount: {INSTANCES_PER_SERVICE}\nrun: {{exec: [/bin/sleep, infinity]}}\n"
-                        for number in range(instances // INSTANCES_PER_SERVICE))
+                        for number in range(existing // INSTANCES_PER_SERVICE, instances // INSTANCES_PER_SERVICE))
     cluster.peers[0].kith("apply", "--timeout", f"{TIMEOUT_S}s", path, timeout=TIMEOUT_S)
 
 
@@ -147,14 +171,13 @@ def deploy(rows: Rows, options: argparse.Namespace) -> None:
     case, instances = f"{count} hosts", count * INSTANCES_PER_HOST
     for _ in range(options.rounds or 3):
         with started(count) as cluster:
-            at_start = len(cluster.deaths(cluster.peers))
+            rows.add(case, FALSELY_DEAD + "during the joins", "n", len(cluster.take_deaths()), 0)
             begin, cpu_seconds = time.monotonic(), cluster.cpu_seconds()
             apply_services(cluster, instances)
             wait_healthy_everywhere(cluster, instances)
             rows.add(case, f"{instances} instances healthy everywhere", "s", time.monotonic() - begin, DEPLOY_MUST_S)
             rows.add(case, "CPU time of all daemons for that", "s", cluster.cpu_seconds() - cpu_seconds)
-            rows.add(case, "logged false deaths, during the joins", "n", at_start, 0)
-            rows.add(case, "logged false deaths, during the deploy", "n", len(cluster.deaths(cluster.peers)) - at_start, 0)
+            rows.add(case, FALSELY_DEAD + "during the deploy", "n", len(cluster.take_deaths()), 0)
 
 
 def idle(rows: Rows, case: str, cluster: LargeCluster, seconds: float) -> None:
@@ -164,19 +187,20 @@ def idle(rows: Rows, case: str, cluster: LargeCluster, seconds: float) -> None:
         rows.add(case, "idle CPU of a daemon", "%", 100 * (procfs.cpu_seconds(peer.daemon_pid) - cpu_seconds) / seconds)
         rows.add(case, "idle traffic sent by a host", "kB/s", (procfs.sent_bytes(peer.daemon_pid) - sent) / seconds / 1000)
         rows.add(case, "private memory of a daemon", "MiB", procfs.memory_mib(peer.daemon_pid, "Anonymous"))
-    rows.add(case, f"false deaths, start and {seconds:g} s idle", "n", len(cluster.deaths(cluster.peers)), 0)
+    rows.add(case, FALSELY_DEAD + f"in {seconds:g} s of idling", "n", len(cluster.take_deaths()), 0)
 
 
 def loss(rows: Rows, options: argparse.Namespace) -> None:
     count = options.hosts or LOSS_HOSTS
     case, instances = f"{count} hosts", count * INSTANCES_PER_HOST
-    with started(count) as cluster:
-        apply_services(cluster, instances)
+    with started(count, with_instances=True) as cluster:
         wait_healthy_everywhere(cluster, instances)
         time.sleep(SETTLE_S)
+        rows.add(case, FALSELY_DEAD + "while the cluster grew", "n", len(cluster.take_deaths()), 0)
         idle(rows, case, cluster, options.idle_seconds or LOSS_IDLE_S)
         victims = cluster.peers[4::10]
         names = {peer.name for peer in victims}
+        rows.add(case, "a tenth killed: instances lost", "n", sum(peer.ask("info")["counters"]["instances_here"] for peer in victims))
         begin = time.monotonic()
         cluster.power_off(victims)
         for peer in cluster.running():
@@ -184,10 +208,10 @@ def loss(rows: Rows, options: argparse.Namespace) -> None:
         rows.add(case, "a tenth killed: known everywhere", "s", time.monotonic() - begin)
         wait_healthy_everywhere(cluster, instances)
         rows.add(case, "a tenth killed: replaced everywhere", "s", time.monotonic() - begin, LOSS_MUST_S)
-        deaths = cluster.deaths(cluster.running())
-        if not deaths:
-            raise Failed("no host logged a death, so false ones would not be counted either")
-        rows.add(case, "false deaths, in all", "n", sum(line.split()[-3] not in names for line in deaths), 0)
+        deaths = cluster.take_deaths()
+        if not names <= deaths:
+            raise Failed("not all deaths were logged, so false ones would not be counted either")
+        rows.add(case, FALSELY_DEAD + "after the kill", "n", len(deaths - names), 0)
 
 
 PARTS = {"deploy": deploy, "loss": loss, "containers": many_containers, "small": small_hosts}
