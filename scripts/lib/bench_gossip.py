@@ -29,6 +29,7 @@ def change(held_ms, copies):
 # case: (scenario, peers; None: the scenario's own, rows)
 CASES = {
     "silent": ("silent", None, KNOWN + [("verdict_spread", "p999", "ms", 400)]),
+    "silent-10000": ("silent-short", 10000, [("death_known", "max", "ms", 4000), *KNOWN[1:]]),
     "silent-loss-10": ("silent-loss-10", None, KNOWN + [("verdict_spread", "p999", "ms", 500)]),
     "silent-loss": ("silent-loss", None, KNOWN + [("verdict_spread", "p999", "ms", 700)]),
     "tenth": ("tenth", None, KNOWN),
@@ -107,9 +108,8 @@ HEAP = "heap_bytes_per_peer"  # what is allocated in the end; in builds with san
 
 
 def memory_limit(metric, peers):
-    """Bytes for each simulated peer: a fixed part, and what it holds of each member. 5,000 peers take 20 GiB at most, of which
-    14 GiB are allocated in the end."""
-    return (512 << 10) + 500 * peers if metric == HEAP else (1 << 20) + 640 * peers
+    """Bytes for each simulated peer: a fixed part, and what it holds of each member. All peers together have 16 GB."""
+    return min((512 << 10) + 500 * peers if metric == HEAP else (1 << 20) + 640 * peers, 16 * 10**9 // peers)
 
 
 def row_of_memory(case, metric, results):
@@ -157,7 +157,7 @@ def parse(argv):
     parser.add_argument("--rival", choices=["swim", "lifeguard", "swim-udp", "lifeguard-udp"],
                         help="these members instead of ours, on the same connections or on datagrams")
     parser.add_argument("--limit", type=float, default=3600, help="seconds for one run (default 3600)")
-    parser.add_argument("--jobs", type=int, default=1, help="seeds played at the same time (default 1; 5,000 peers take 8 GB each)")
+    parser.add_argument("--jobs", type=int, default=1, help="seeds played at the same time (default 1; 5,000 peers take 5 GB each)")
     parser.add_argument("--results", metavar="FILE", help="append each run's whole result, a line of JSON, with percentiles")
     parser.add_argument("--build", default="build", help="folder with kith-sim")
     options = parser.parse_args(argv)
