@@ -8,15 +8,17 @@ import datetime
 import json
 import math
 import os
+import pathlib
 import re
 import shlex
 import subprocess
 import sys
+import time
 from collections.abc import Callable
 from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PAGE = os.path.join(ROOT, "docs/internals/benchmarks.md")
+PAGE = pathlib.Path(ROOT, "docs/internals/benchmarks.md")
 BLOCK = re.compile(r"^(<!-- scripts/bench (.+) -->\n)(?:(?!<!--).*\n)*?(<!-- end -->)$", re.M)
 DIGITS = 3
 
@@ -43,8 +45,8 @@ def amount(value: float | None, unit: str) -> str:
 
 
 def target(row: Row) -> str:
-    if row["ok"] is None:
-        return ""
+    if row["ok"] is None or row["must"] is None:
+        return "**missed**" if row["ok"] is False else ""
     limit = number(row["must"]) if row["peer"] and not row["must_own"] else amount(row["must"], row["unit"])
     return f"at most {limit}" + ("" if row["ok"] else ": **missed**")
 
@@ -66,6 +68,10 @@ def table(rows: list[Row]) -> str:
     return "".join("| " + " | ".join(cell.replace("|", "\\|") for cell in line) + " |\n" for line in zip(*shown))
 
 
+def benchmarks_of(page: str) -> list[str]:
+    return list(dict.fromkeys(found[2].split()[0] for found in BLOCK.finditer(page)))
+
+
 def rewrite(page: str, names: list[str], measure: Callable[[str], list[Row]], origin: str) -> Outcome:
     """`measure` takes a benchmark's arguments, and returns no rows if it failed. No names mean all benchmarks."""
     measured: list[str] = []
@@ -85,8 +91,10 @@ def rewrite(page: str, names: list[str], measure: Callable[[str], list[Row]], or
 def run_benchmark(arguments: str) -> list[Row]:
     """It exits with 1 for a missed target too, but prints its rows only when it has ended."""
     print("==> scripts/bench " + arguments, file=sys.stderr, flush=True)
+    begin = time.monotonic()
     done = subprocess.run([os.path.join(ROOT, "scripts/bench"), *shlex.split(arguments), "-o", "json"],
                           stdout=subprocess.PIPE, text=True, check=False)
+    print(f"==> scripts/bench {arguments} took {time.monotonic() - begin:.0f} s", file=sys.stderr, flush=True)
     return [json.loads(line) for line in done.stdout.splitlines() if line.startswith("{")]
 
 
@@ -97,20 +105,22 @@ def origin_of_results() -> str:
 
 
 def main(names: list[str]) -> int:
-    with open(PAGE, encoding="utf-8") as file:
-        page = file.read()
-    known = sorted({found[2].split()[0] for found in BLOCK.finditer(page)})
+    known = benchmarks_of(PAGE.read_text(encoding="utf-8"))
     for name in names:
         if name not in known:
             print(f"scripts/bench page: the page has no generated table for {name}. It has: {', '.join(known)}", file=sys.stderr)
             return 2
-    outcome = rewrite(page, names, run_benchmark, origin_of_results())
-    with open(PAGE, "w", encoding="utf-8") as file:
-        file.write(outcome.page)
-    for arguments in outcome.failed:
+    measured: list[str] = []
+    failed: list[str] = []
+    for name in names or known:  # The whole takes hours, so an interruption keeps what has been measured.
+        outcome = rewrite(PAGE.read_text(encoding="utf-8"), [name], run_benchmark, origin_of_results())
+        PAGE.write_text(outcome.page, encoding="utf-8")
+        measured += outcome.measured
+        failed += outcome.failed
+    for arguments in failed:
         print(f"scripts/bench page: `{arguments}` did not run to its end, and keeps its former table", file=sys.stderr)
-    print(f"{len(outcome.measured)} tables rewritten, {len(outcome.failed)} not")
-    return 1 if outcome.failed else 0
+    print(f"{len(measured)} tables rewritten, {len(failed)} not")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":
