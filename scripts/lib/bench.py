@@ -50,9 +50,9 @@ def idle(rows, rounds, seconds=20):
             time.sleep(seconds)  # what is measured is doing nothing for a while
             took = time.monotonic() - begin
             for p in cluster.peers:
-                rows.add("3 peers, shop running", "kithd processor", "%", 100 * (procfs.cpu_seconds(p.pid) - before[p.name]) / took, 1)
-                rows.add("3 peers, shop running", "kithd resident", "MiB", procfs.memory_mib(p.pid, "Rss"), 20)
-                rows.add("3 peers, shop running", "kithd proportional", "MiB", procfs.memory_mib(p.pid, "Pss"))
+                rows.add("3 hosts, the example shop", "CPU of kithd", "%", 100 * (procfs.cpu_seconds(p.pid) - before[p.name]) / took, 1)
+                rows.add("3 hosts, the example shop", "memory of kithd, RSS", "MiB", procfs.memory_mib(p.pid, "Rss"), 20)
+                rows.add("3 hosts, the example shop", "memory of kithd, PSS", "MiB", procfs.memory_mib(p.pid, "Pss"))
         up.stop(cluster)
 
 

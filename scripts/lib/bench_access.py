@@ -38,7 +38,7 @@ def revocation(rows: Rows, cluster: Cluster) -> None:
     begin = time.monotonic()
     first.kith("token", "revoke", "measured")
     wait("all refuse it", lambda: all(status(other, token) == 403 for other in others), 30, poll_s=0.001)
-    rows.add(f"{PEERS} peers", "revoked at one to refused by all", "ms", 1000 * (time.monotonic() - begin), REVOKED_MS)
+    rows.add(f"{PEERS} hosts", "a revocation, until all refuse the token", "ms", 1000 * (time.monotonic() - begin), REVOKED_MS)
     for other in others:
         other.close()
 
@@ -56,11 +56,11 @@ def wrong_tokens(rows: Rows, peer: Peer) -> None:
     for number in range(WRONG):
         if status(connection, "%s%08d" % (good[:-8], number)) != 403:
             raise Failed("a wrong token was taken")
-    case, minutes = f"{WRONG:,} wrong tokens", 1 + int(time.monotonic() - begin) // 60
-    rows.add(case, "lines of the log a minute", "", (lines(peer) - logged) / minutes, 1)
-    rows.add(case, "lines of the audit log a minute", "", peer.kith("audit", "export").count('"refused"') / minutes, 1)
-    rows.add(case, "the daemon grows by", "MiB", procfs.memory_mib(peer.pid, "Rss") - mib, 1)
-    rows.add(case, "its processor time for one", "us", 1e6 * (procfs.cpu_seconds(peer.pid) - spent) / WRONG)
+    case, minutes = f"{WRONG:,} invalid tokens", 1 + int(time.monotonic() - begin) // 60
+    rows.add(case, "log lines a minute", "", (lines(peer) - logged) / minutes, 1)
+    rows.add(case, "audit log lines a minute", "", peer.kith("audit", "export").count('"refused"') / minutes, 1)
+    rows.add(case, "memory growth", "MiB", procfs.memory_mib(peer.pid, "Rss") - mib, 1)
+    rows.add(case, "CPU time for each", "us", 1e6 * (procfs.cpu_seconds(peer.pid) - spent) / WRONG)
     connection.close()
 
 
@@ -75,7 +75,7 @@ def signed_registrations(rows: Rows) -> None:
 def access(rows: Rows, rounds: int) -> None:
     for _ in range(rounds):
         got = run(program=os.path.join(ROOT, "build/test/bench/bench-access"))
-        rows.add("1,000 roles, 10,000 tokens", "a check", "us", got["check_us"], CHECK_US)
+        rows.add("1,000 roles, 10,000 tokens", "a permission check", "us", got["check_us"], CHECK_US)
     with Cluster(PEERS, net="127.0.206") as cluster:
         cluster.start().wait_alive(60)
         for _ in range(4 * rounds):

@@ -89,7 +89,7 @@ def writing(rows: Rows, cluster: Cluster, rounds: int) -> None:
 
 def registering(rows: Rows, rounds: int) -> None:
     """A new daemon for each turn, since one takes 262,144 registrations at most."""
-    rate = rows.row("audit log on", "register, 100 clients", "/s", versus="audit log off")
+    rate = rows.row("audit log on", "registrations, 100 clients", "/s", versus="audit log off")
     for state in ("on", "off") * rounds:
         with Cluster(1, net="127.0.211") as cluster:
             peer = cluster.start().peers[0]

@@ -87,12 +87,12 @@ def changes(rows: Rows, lab: Bridged) -> None:
     token = lab.us.write("eu.token", lab.eu.peers[0].kith("bridge", "new", "us", "--export", "api"))
     lab.us.peers[0].kith("bridge", "join", token)
     wait("it is found", functools.partial(has, lab.us.peers[1], 1), 60, poll_s=0.02)
-    rows.add(CASE, "first command to a service found", "s", time.monotonic() - began, FOUND_S)
+    rows.add(CASE, "from creating the bridge until a service is found", "s", time.monotonic() - began, FOUND_S)
     seen = []
     for port in range(2, 2 + CHANGES):
         register(lab.eu, port)
         seen.append(took("it is seen", functools.partial(has, lab.us.peers[1], port), 30))
-    rows.add(CASE, "a change seen there, p99", "s", sorted(seen)[-1], CHANGED_S)
+    rows.add(CASE, "a change becomes visible, p99", "s", sorted(seen)[-1], CHANGED_S)
 
 
 def carried(lab: Bridged) -> tuple[int, int]:
@@ -121,7 +121,7 @@ def cuts(rows: Rows, lab: Bridged, rounds: int) -> None:
         finally:
             lab.hosts.join()
         seen = took("it is seen", functools.partial(has, lab.us.peers[1], 1000 + number), 60)
-        rows.add(CASE, "healed cut to what had changed", "s", seen, HEALED_S)
+        rows.add(CASE, "from the end of a partition until its changes are visible", "s", seen, HEALED_S)
 
 
 def curl(lab: Bridged, address: str, path: str = "/", host: int = 4) -> tuple[str, float]:
@@ -161,17 +161,17 @@ def calls(rows: Rows, lab: Bridged, rounds: int) -> None:
     direct = "%s:8088" % lab.eu.peers[1].addr
     lab.hosts.nft("flush chain bridge bench forward\n")
     for _ in range(rounds):
-        rows.add("both gateways", "a call, above a direct one", "ms", median_ms(lab, relayed) - median_ms(lab, direct), ADDED_MS)
+        rows.add("both gateways", "latency added to a call", "ms", median_ms(lab, relayed) - median_ms(lab, direct), ADDED_MS)
         speed, beside = curl(lab, relayed, "/big")[1], curl(lab, near, "/big", host=1)[1]
-        rows.add("both gateways", "a stream, all hosts on this one's processors", "MB/s", speed / 1e6)
-        rows.add("both gateways", "one of the mesh from host to host, beside", "x", beside / speed, SHARE)
+        rows.add("both gateways", "a transfer without a link limit", "MB/s", speed / 1e6)
+        rows.add("both gateways", "its duration, relative to one through the mesh", "x", beside / speed, SHARE)
     for number in range(1, 5):
         limit = "tc qdisc add dev e%d root tbf rate %s burst 256kb latency 20ms" % (number, LINK)
         subprocess.run(lab.hosts.command(number, limit.split()), check=True)
     for _ in range(rounds):
         speeds = [curl(lab, address, "/big")[1] for address in (direct, relayed)]
-        rows.add("links of 1 Gbit/s", "a stream", "MB/s", speeds[1] / 1e6)
-        rows.add("links of 1 Gbit/s", "a direct stream, beside", "x", speeds[0] / speeds[1], SHARE)
+        rows.add("links of 1 Gbit/s", "a transfer", "MB/s", speeds[1] / 1e6)
+        rows.add("links of 1 Gbit/s", "its duration, relative to a direct, unencrypted one", "x", speeds[0] / speeds[1], SHARE)
 
 
 def bridge(options: argparse.Namespace) -> Rows:

@@ -73,7 +73,7 @@ def answered(words: list[str], folder: str) -> bool:
 def measure(rows: Rows, rounds: int, way: str, folder: str, cluster: Cluster) -> None:
     """By turns, so that both meet the same neighbours."""
     one, three, hundred = request(1, False), request(3, True), request(100, False)
-    row = rows.row(way, "a call, until its result is there", "us", must=1.1, versus="NATS request")
+    row = rows.row(way, "one call", "us", must=1.1, versus="NATS request")
     chain = rows.row(way, "three dependent calls", "us", must=3.1, versus="one call")
     many = rows.row(way, "100 independent calls", "us", must=20, versus="one call")
     bare = [os.path.join(ROOT, "build/test/bench/bench-calls"), "ask", SUBJECT]

@@ -104,9 +104,9 @@ def checks(options: argparse.Namespace) -> Rows:
             cluster.start("--insecure", "--check-other-hosts")
             cluster.wait_alive(60)
             late, percent = measure(cluster.peers[0])
-            rows.add(case, "p99 of how late", "ms", statistics.quantiles(late, n=100)[98], LATE_MS)
-            rows.add(case, "the latest", "ms", max(late))
+            rows.add(case, "delay, p99", "ms", statistics.quantiles(late, n=100)[98], LATE_MS)
+            rows.add(case, "longest delay", "ms", max(late))
             rows.add(case, "checks run", "", len(late))
-            rows.add(case, "kithd processor", "%", percent, PROCESSOR_PCT)
-    rows.add(case, "load of the machine", "", os.getloadavg()[0])
+            rows.add(case, "CPU of kithd", "%", percent, PROCESSOR_PCT)
+    rows.add(case, "load average of the machine", "", os.getloadavg()[0])
     return rows

@@ -130,5 +130,5 @@ def containers(options: argparse.Namespace) -> Rows:
         for n in range(options.rounds or ROUNDS):  # by themselves: the kernel goes on clearing up after containers
             processes.kith_values.append(start_ms(program, os.path.join(peer.data, "run", "bench-process%d" % n), intents["process"]))
             processes.peer_values.append(spawn_ms())
-        rows.add("a container, image present", "load of the machine", "", os.getloadavg()[0])
+        rows.add("a container, image present", "load average of the machine", "", os.getloadavg()[0])
     return rows

@@ -52,7 +52,7 @@ def power_loss(rows: Rows, rounds: int | None) -> None:
             victim.lose_power()
             for bank, starts in zip(banks, before, strict=True):
                 lost, down = bank.handover(starts + 1)
-                rows.add(bank.kind, "down after a power loss", "s", down, 30)
+                rows.add(bank.kind, "downtime after a power loss", "s", down, 30)
                 rows.add(bank.kind, "commits lost", "s", lost, 15)
             victim.start()
             cluster.wait_alive(60)
@@ -67,7 +67,7 @@ def interruption(rows: Rows, case: str, bank: Bank, must: float | None, action: 
     starts = len(bank.writers)
     action()
     lost, down = bank.handover(starts + 1)
-    rows.add(case, "down", "s", down, must)
+    rows.add(case, "downtime", "s", down, must)
     rows.add(case, "commits lost", "s", lost, 0)
 
 
@@ -77,9 +77,9 @@ def planned(rows: Rows, rounds: int | None) -> None:
         cluster.deploy(bank)
         bank.await_writer(1)
         fill(cluster, "db", 1000)
-        interruption(rows, "on, 1 GB", bank, 5, lambda: cluster.deploy(bank, data=COPIES))
+        interruption(rows, "copies are enabled, 1 GB", bank, 5, lambda: cluster.deploy(bank, data=COPIES))
         cluster.await_protected("db")
-        interruption(rows, "off, 1 GB", bank, 5, lambda: cluster.deploy(bank))
+        interruption(rows, "copies are disabled, 1 GB", bank, 5, lambda: cluster.deploy(bank))
         fill(cluster, "db", 2000)
         starts = len(bank.writers)
         cluster.deploy(bank, data=COPIES)
@@ -151,13 +151,13 @@ def traffic(rows: Rows, rounds: int | None) -> None:
         for _ in range(rounds or 3):
             cluster.await_pass("idle")
             cluster.await_pass("idle")
-            rows.add("idle", "stream of a pass", "kB", pass_bytes(standby.in_pool("*/snap/*/d")) / 1000, 1)
+            rows.add("idle", "data sent by a pass", "kB", pass_bytes(standby.in_pool("*/snap/*/d")) / 1000, 1)
             rows.add("idle", "snapshots on a host", "", max(len(peer.in_pool("*/snap/*")) for peer in cluster.peers), 3)
             with open(cluster.files("idle") + "/ballast", "r+b") as file:
                 for _ in range(128):
                     os.pwrite(file.fileno(), os.urandom(8192), random.randrange(100000) * 8192)
             cluster.await_pass("idle")
-            rows.add("1 GB", "stream after a change of 1 MB", "MB", pass_bytes(standby.in_pool("*/snap/*/d")) / MB, 3)
+            rows.add("1 GB", "data sent after a change of 1 MB", "MB", pass_bytes(standby.in_pool("*/snap/*/d")) / MB, 3)
 
 
 PARTS: dict[str, Callable[[Rows, int | None], None]] = {"power": power_loss, "planned": planned, "rate": commit_rate, "traffic": traffic}
@@ -167,5 +167,5 @@ def data(options: argparse.Namespace) -> Rows:
     rows = Rows(options.name)
     for name in options.rows:
         PARTS[name](rows, options.rounds)
-    rows.add("all", "load of the machine", "", os.getloadavg()[0])
+    rows.add("all", "load average of the machine", "", os.getloadavg()[0])
     return rows

@@ -93,7 +93,7 @@ def changed_layer(rows: Rows, rounds: int, case: str) -> None:
                     rows.add(case, "of that, the push and its second copy", "s", pushed)
                     rows.add(case, "sent", "MB", relay.sent / MB, SENT_MAX_MB)
                     grown = max(store_bytes(peer) - size for peer, size in zip(cluster.peers, before))
-                    rows.add(case, "disk of a host", "MiB", grown / (1 << 20), DISK_MAX_MIB)
+                    rows.add(case, "disk usage on a host", "MiB", grown / (1 << 20), DISK_MAX_MIB)
             w.run(docker.compose, "-f", "docker.yaml", "down")
             registry.stop()
 
@@ -126,7 +126,7 @@ def failover(rows: Rows, rounds: int) -> None:
             victim.kill_host()
             wait("a healthy instance elsewhere",
                  lambda: any(i["state"] == "running" and i["node_name"] != victim.name for i in other.ask("instances", "web")), 60)
-            rows.add("registry off", "from a host's death until healthy elsewhere", "s", time.monotonic() - begin, FAILOVER_MAX_S)
+            rows.add("image registry down", "from a host's death until healthy elsewhere", "s", time.monotonic() - begin, FAILOVER_MAX_S)
 
 
 PARTS: dict[str, Callable[[Rows, int], None]] = {"first": first_deploy, "layer": changed_layers, "failover": failover}
@@ -136,5 +136,5 @@ def deploy(options: argparse.Namespace) -> Rows:
     rows = Rows(options.name)
     for name in options.rows:
         PARTS[name](rows, options.rounds or ROUNDS)
-    rows.add("all", "load of the machine", "", os.getloadavg()[0])
+    rows.add("all", "load average of the machine", "", os.getloadavg()[0])
     return rows

@@ -189,7 +189,7 @@ def measure(rows, sides, queries, rounds):
             rates[side].append(rate(sides[side], queries))
     for rival in SIDES[1:]:
         # Rows demand "at most": what is to be large is told by its inverse.
-        row = rows.row("SRV, one thread, beside " + rival, "time of one, at full rate", "us", MUSTS[rival], versus=names[rival])
+        row = rows.row("SRV, one thread, against " + rival, "time for each query, at full rate", "us", MUSTS[rival], versus=names[rival])
         row.kith_values += [1e6 / r for r in rates["kith"]]
         row.peer_values += [1e6 / r for r in rates[rival]]
     for side in SIDES:
@@ -221,8 +221,8 @@ def gossip(rows, queries, rounds):
             wait("HTTP", lambda: late_ms(peer) >= 0, 30)
             before = late_ms(peer)
             dnsperf(peer.addr, queries, "-l", 2 * SECONDS, "-q", "200")
-            rows.row("3 peers, probes late by at most", "at rest, from the start", "ms").kith_values.append(before)
-            rows.add("3 peers, probes late by at most", "under full load of DNS", "ms", late_ms(peer), LATE_MS)
+            rows.row("3 hosts, longest delay of a probe", "idle", "ms").kith_values.append(before)
+            rows.add("3 hosts, longest delay of a probe", "under full load of DNS", "ms", late_ms(peer), LATE_MS)
 
 
 def dns(options):

@@ -34,7 +34,7 @@ def polls(rows: Rows, h1: Peer, number: int) -> None:
         first = min(node.asked[0][0] for node in nodes.values())
         ends = [node.asked[0][0] - first + found[name]["took_ms"] / 1000 for name, node in nodes.items()]
     rows.add("poll", f"all four, with a deadline of {DEADLINE_S} s", "s", max(ends), must=DEADLINE_S + 0.05)
-    rows.add("poll", "the two that are well", "s", max(ends[:2]))
+    rows.add("poll", "the two healthy nodes", "s", max(ends[:2]))
     for name in nodes:
         h1.kith("earn", "rm", name)
 
@@ -57,7 +57,7 @@ def moves(rows: Rows, cluster: Cluster, rounds: int) -> None:
         moving.communicate(timeout=PATIENCE_S)
         wait_counts(h1, before)
         what = "killed in a step" if killed else "a step fails"
-        rows.add("rollback", f"{what}: all as before", "s", time.monotonic() - failed, must=10)
+        rows.add("rollback", f"{what}: until it is rolled back", "s", time.monotonic() - failed, must=10)
     for name in before:
         http(h1, "DELETE", f"/api/v1/services/{name}")
 
@@ -75,9 +75,9 @@ def room(rows: Rows, h1: Peer, rounds: int) -> None:
         apply(h1, pool(f"shop{number}", 1, more=large))
         wait("one has ended", lambda: len([i for i in http(h1, "GET", "/api/v1/instances?service=full")
                                            if i["state"] in ("running", "stopping")]) < 6, PATIENCE_S)
-        rows.add("room", "full hosts: apply to a node's end", "s", time.monotonic() - began, must=1)
+        rows.add("full hosts", "from an apply until a pool's instance has exited", "s", time.monotonic() - began, must=1)
         wait("it runs", lambda: services(h1)[f"shop{number}"]["running"], PATIENCE_S)
-        rows.add("room", "full hosts: apply to running", "s", time.monotonic() - began)
+        rows.add("full hosts", "from an apply until the service runs", "s", time.monotonic() - began)
         wait("the pool is scaled up again", lambda: services(h1)["full"]["count"] == 6, PATIENCE_S)
         http(h1, "DELETE", f"/api/v1/services/shop{number}")
     http(h1, "DELETE", "/api/v1/services/full")
@@ -107,7 +107,7 @@ def latency(rows: Rows, h1: Peer, rounds: int) -> None:
     h1.kith("earn", "set", "storj", "service=busy")
     wait_counts(h1, {"web": 1})
     web = http(h1, "GET", "/api/v1/instances?service=web")[0]
-    row = rows.row("latency", "p99 beside busy pools", "ms", versus="alone")
+    row = rows.row("latency", "p99 of a service while pools use every core", "ms", versus="alone")
     for number in range(2 * rounds):
         count = n * (number % 2)
         h1.kith("scale", "busy", str(count))
@@ -117,7 +117,7 @@ def latency(rows: Rows, h1: Peer, rounds: int) -> None:
         time.sleep(1)
         (row.kith_values if count else row.peer_values).append(p99_ms((web["addr"], web["ports"]["udp"])))
     print("p99 alone:", *(f"{ms:.3f}" for ms in row.peer_values), "beside:", *(f"{ms:.3f}" for ms in row.kith_values))
-    rows.add("latency", "its median over the worst alone", "", row.p50() / max(row.peer_values), must=1)
+    rows.add("latency", "that, relative to the worst run without pools", "", row.p50() / max(row.peer_values), must=1)
 
 
 def earn(rows: Rows, rounds: int) -> None:

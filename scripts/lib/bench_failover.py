@@ -45,8 +45,8 @@ def shop(rows: Rows, rounds: int) -> None:
         with Cluster(3) as cluster:
             up.start(cluster)
             noticed, healthy = up.fail_over(cluster)
-            rows.add("3 peers, kill redis's host", "known by all", "s", noticed, 3)
-            rows.add("3 peers, kill redis's host", "all healthy again", "s", healthy, 5)
+            rows.add("3 hosts, that of Redis is killed", "until all hosts know", "s", noticed, 3)
+            rows.add("3 hosts, that of Redis is killed", "until all services are healthy", "s", healthy, 5)
             up.stop(cluster)
 
 
@@ -103,7 +103,8 @@ def sizes(rows: Rows, rounds: int) -> None:
                 other = next(p for p in reversed(cluster.peers) if p is not first)
                 victims = {"a host": [other], "its coordinator": [first], "both": [first, other]}[what]
                 rival = "nomad " + NOMAD if peers == NOMAD_PEERS and what != "both" else None
-                row = rows.row("%d peers, kill %s" % (peers, what), "first one replaced", "s", MUST_S, versus=rival, own=True)
+                row = rows.row("%d hosts, kill %s" % (peers, what), "until the first healthy replacement", "s", MUST_S,
+                               versus=rival, own=True)
                 row.kith_values.append(replaced(cluster, victims))
                 for victim in victims:
                     victim.start()
@@ -125,7 +126,8 @@ def nomad(rows: Rows) -> None:
                                   capture_output=True, text=True, check=False)
         if done.returncode:
             raise Failed(done.stderr.strip())
-        rows.row("%d peers, kill %s" % (NOMAD_PEERS, case), "first one replaced", "s").peer_values.append(float(done.stdout))
+        row = rows.row("%d hosts, kill %s" % (NOMAD_PEERS, case), "until the first healthy replacement", "s")
+        row.peer_values.append(float(done.stdout))
 
 
 def failover(rows: Rows, rounds: int) -> None:

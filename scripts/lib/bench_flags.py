@@ -15,7 +15,7 @@ from web import url
 
 PROGRAM = os.path.join(ROOT, "build/test/bench/bench-flags")
 NPM = ["@openfeature/server-sdk", "@openfeature/ofrep-provider", "@openfeature/flagd-core"]
-CASES = {"plain": "one value", "rollout": "a roll-out", "listed": "1,000 users listed, and a roll-out"}
+CASES = {"plain": "one value", "rollout": "a rollout", "listed": "1,000 users listed, and a rollout"}
 CHANGES = 20
 USERS = 100_000
 RATE = 1200  # requests a second, on all hosts together
@@ -34,7 +34,7 @@ def reads(rows: Rows, cluster: Cluster, rounds: int, modules: str) -> None:
     for _ in range(rounds):
         own = run("read", os.path.join(peer.data, "lookup"), *CASES, program=PROGRAM)
         other = run(os.path.join(ROOT, "test/bench/bench_flags.js"), modules, url(peer, ""), program="node")
-        rows.add("OFREP", "wrong by OpenFeature's own client", "", other["wrong"], must=0)
+        rows.add("OFREP", "wrong values in OpenFeature's client", "", other["wrong"], must=0)
         for name, text in CASES.items():
             row = rows.row("read", text, "us", must=0.2, versus=True, own=True)
             row.kith_values.append(own[name])
@@ -72,9 +72,9 @@ def bad_roll_out(rows: Rows, cluster: Cluster, seed: int) -> None:
             touched |= app.serve(flag, ["u%d" % dice.randrange(USERS) for _ in range(100)], ERRORS, dice)
             served += 100
         time.sleep(max(0.0, began + served / RATE - time.monotonic()))
-    rows.add("roll-out", "2 % errors become 4 %: back everywhere", "s", time.monotonic() - began, must=60)
-    rows.add("roll-out", "requests until then", "", served)
-    rows.add("roll-out", "of 100,000 users had the value", "%", 100 * len(touched) / USERS, must=5)
+    rows.add("rollout", "errors rise from 2 % to 4 %: until it is rolled back", "s", time.monotonic() - began, must=60)
+    rows.add("rollout", "requests until then", "", served)
+    rows.add("rollout", "share of 100,000 users that got the value", "%", 100 * len(touched) / USERS, must=5)
 
 
 def flags(options: argparse.Namespace) -> Rows:

@@ -34,8 +34,8 @@ def run(*arguments: str, program: str = PROGRAM) -> dict[str, float]:
 def hours(rows: Rows, folder: str) -> None:
     """Beside Naive2, as the M4 competition judged; its best, ES-RNN, had 0.440 on all hourly series."""
     got = run("hours", os.path.join(folder, "m4-hourly-odd.txt"))
-    rows.add("48 hours, M4 hourly", "error beside Naive2 (OWA)", "", got["owa"], must=0.42)
-    rows.add("48 hours, M4 hourly", "the same, as the day before", "", got["seasonal_owa"])
+    rows.add("48 hours, M4 hourly", "error relative to Naive2 (OWA)", "", got["owa"], must=0.42)
+    rows.add("48 hours, M4 hourly", "the same for repeating the previous day", "", got["seasonal_owa"])
     rows.add("48 hours, M4 hourly", "time of a forecast", "us", got["us"], must=25)
 
 
@@ -44,11 +44,11 @@ def minutes(rows: Rows, folder: str) -> None:
     for case, name, must in TRACES:
         path = os.path.join(folder, name)
         next_one, later = run("minutes", path, "60", "1"), run("minutes", path, "60", "15")
-        rows.add(case, "next minute, error beside day before", "", next_one["error"], must=must)
-        rows.add(case, "in 15 minutes, the same", "", later["error"])
-        rows.add(case, "values below p90", "%", 100 * next_one["covered"])
+        rows.add(case, "error for the next minute, relative to the previous day", "", next_one["error"], must=must)
+        rows.add(case, "the same for 15 minutes ahead", "", later["error"])
+        rows.add(case, "values below the forecast p90", "%", 100 * next_one["covered"])
         rows.add(case, "the same, distance from 90 %", "%", abs(100 * next_one["covered"] - 90), must=2)
-        rows.add(case, "time of a value, learnt and forecast", "us", next_one["us"], must=1)
+        rows.add(case, "time to learn and forecast a value", "us", next_one["us"], must=1)
 
 
 def alarms(lines: str, step_s: int) -> list[float]:
@@ -59,9 +59,9 @@ def alarms(lines: str, step_s: int) -> list[float]:
 def odd(rows: Rows, folder: str) -> None:
     """On the same files by the same rules: HTM 71.2, ARTime 78.2, each with the threshold that is best for it there."""
     score, false = nab(os.path.join(folder, "nab"), alarms)
-    rows.add("31 labelled series", "short of NAB's 100 points", "", 100 - score, must=25)
-    rows.add("31 labelled series", "alarms beside the labels, a week", "", false)
-    rows.add("100 quiet series, made up", "alarms a week", "", run("quiet")["a_week"], must=0.5)
+    rows.add("31 labelled series", "100 minus the NAB score", "", 100 - score, must=25)
+    rows.add("31 labelled series", "false alarms a week", "", false)
+    rows.add("100 synthetic series without anomalies", "alarms a week", "", run("quiet")["a_week"], must=0.5)
 
 
 def scale(rows: Rows, folder: str) -> None:
@@ -82,15 +82,15 @@ def scale(rows: Rows, folder: str) -> None:
 def watch(rows: Rows) -> None:
     """Of the 500 series that a host keeps at most, taken twice."""
     got = run(program=PROGRAM[:-9] + "watch")
-    rows.add("1,000 series looked at for odd values", "share of a core", "%", 100 * got["core"] * 1000 / got["series"], must=0.5)
-    rows.add("1,000 series looked at for odd values", "memory", "MiB", got["bytes"] / 2**20 * 1000 / got["series"], must=5)
+    rows.add("anomaly detection on 1,000 series", "CPU, of one core", "%", 100 * got["core"] * 1000 / got["series"], must=0.5)
+    rows.add("anomaly detection on 1,000 series", "memory", "MiB", got["bytes"] / 2**20 * 1000 / got["series"], must=5)
 
 
 def draw(rows: Rows) -> None:
     """Calls of libkith's kind over 20 unequal servers, of which one has slow moments."""
     for load in ("60", "80", "85"):
         got = run(load, program=PROGRAM[:-9] + "draw")
-        row = rows.row("20 endpoints", f"99 of 100 calls, load {load} %", "ms", must=0.85, versus="two choices")
+        row = rows.row("20 endpoints", f"p99 of calls at {load} % load", "ms", must=0.85, versus="two choices")
         row.kith_values.append(got["kith"])
         row.peer_values.append(got["two"])
 
@@ -127,7 +127,7 @@ def step(rows: Rows) -> None:
         while first.ask("service", "api")["healthy"] < 4:
             work(30)
             time.sleep(1)
-        rows.add("work comes to be 15 times as much", "until 4 instances serve, not 1", "s", time.monotonic() - begin, must=5)
+        rows.add("the load rises 15-fold", "from 1 instance until 4 serve", "s", time.monotonic() - begin, must=5)
 
 
 def foresight(options: argparse.Namespace) -> Rows:

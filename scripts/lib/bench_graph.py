@@ -59,7 +59,7 @@ def graph(options: argparse.Namespace) -> Rows:
     rows = Rows(options.name)
     case = f"{EDGES:,} edges, {NODES:,} nodes"
     packages = os.path.dirname(os.path.dirname(fetched(["python3-networkx"], "usr/lib/python3/dist-packages/networkx/__init__.py")))
-    every = rows.row(case, "all, processor", "s", ALL_S, versus=NETWORKX_NAME, own=True)
+    every = rows.row(case, "CPU time for all", "s", ALL_S, versus=NETWORKX_NAME, own=True)
     memory = rows.row(case, "memory", "MiB", versus=NETWORKX_NAME)
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "edges.tsv")

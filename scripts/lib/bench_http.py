@@ -34,7 +34,7 @@ from web import PORT, get, metric, put, url
 NGINX = "127.0.1.223"
 NGINX_NAME, ETCD_NAME = "nginx 1.22", "etcd 3.4"
 SERVICE = "s1"
-PATHS = {"Consul's API": "/v1/health/service/%s?passing" % SERVICE, "own API": "/api/v1/services/%s/endpoints?passing" % SERVICE}
+PATHS = {"Consul's API": "/v1/health/service/%s?passing" % SERVICE, "Kith's API": "/api/v1/services/%s/endpoints?passing" % SERVICE}
 SECONDS = 3
 CONNECTIONS = 32
 HALF_CONNECTIONS = 64
@@ -189,9 +189,9 @@ def at_full(rows, case, sides, rounds):
         f = round_of(sides, number, lambda side: wrk(side, CONNECTIONS))
         for name, must in ((NGINX_NAME, BESIDE_NGINX), (ETCD_NAME, None)):
             if name in f:  # rows demand "at most": what is to be large is told by its inverse
-                beside(rows, case, "time of one, beside " + name.split()[0], "us", 1e6 / f["kith"].per_s, 1e6 / f[name].per_s,
+                beside(rows, case, "time for each request, against " + name.split()[0], "us", 1e6 / f["kith"].per_s, 1e6 / f[name].per_s,
                        must=must, versus=name)
-        beside(rows, case, "processor time of one", "us", f["kith"].cpu_us, f[NGINX_NAME].cpu_us, versus=NGINX_NAME)
+        beside(rows, case, "CPU time for each request", "us", f["kith"].cpu_us, f[NGINX_NAME].cpu_us, versus=NGINX_NAME)
         beside(rows, case, "full speed, p50", "us", f["kith"].p50_us, f[NGINX_NAME].p50_us, versus=NGINX_NAME)
         beside(rows, case, "full speed, p99", "us", f["kith"].p99_us, f[NGINX_NAME].p99_us, versus=NGINX_NAME)
         for name, figures in f.items():
@@ -219,14 +219,14 @@ def at_half(rows, case, sides, rounds, per_s):
     for number in range(rounds):
         alone = paced("stalls", 1)
         f = round_of(sides, number, lambda side: pace_apart(side, per_s / 2))
-        rows.add(case, "half load, share of full rate", "%", 100 * f["kith"]["per_s"] / per_s)
-        for metric, key, must in (("p50", "p50_us", None), ("p99", "p99_us", HALF_P99_US), ("p99 of who met no stall", "calm_p99_us", None)):
+        rows.add(case, "half load, achieved share of the full rate", "%", 100 * f["kith"]["per_s"] / per_s)
+        for metric, key, must in (("p50", "p50_us", None), ("p99", "p99_us", HALF_P99_US), ("p99 without stalls", "calm_p99_us", None)):
             if f["kith"][key] and f[NGINX_NAME][key]:  # who always met one has none
                 beside(rows, case, "half load, " + metric, "us", f["kith"][key], f[NGINX_NAME][key], versus=NGINX_NAME, own=True, must=must)
-        beside(rows, case, "half load, client stood still", "%", f["kith"]["still_percent"], f[NGINX_NAME]["still_percent"],
+        beside(rows, case, "half load, stalls of the client", "%", f["kith"]["still_percent"], f[NGINX_NAME]["still_percent"],
                versus=NGINX_NAME, own=True)
-        rows.add(case, "machine alone stood still", "%", alone["still_percent"])
-        rows.add(case, "machine alone, longest", "us", alone["longest_still_us"])
+        rows.add(case, "stalls of the idle machine", "%", alone["still_percent"])
+        rows.add(case, "longest stall of the idle machine", "us", alone["longest_still_us"])
 
 
 def speed(rows, here, folder, rounds):
@@ -281,9 +281,9 @@ def wake(rows, case, there, crowd):
         if [name for name, _ in found] != wanted * [service]:
             raise Failed("%s changed, and of %d who waited for it these were woken: %s" % (service, wanted, found))
         took.append(1e3 * (max(at for _, at in found) - begun))
-        rows.add(case, "change elsewhere to %s answer" % ("the last" if alone else "last, behind another"), "ms", took[-1])
-    rows.add(case, "the slowest of them", "ms", max(took), WOKEN_MS)
-    rows.add(case, "answers to who waits for another", "", len(crowd.woken(1)), 0)
+        rows.add(case, "from a change until the last response" + ("" if alone else ", after another change"), "ms", took[-1])
+    rows.add(case, "the slowest such change", "ms", max(took), WOKEN_MS)
+    rows.add(case, "clients of other services that were woken", "", len(crowd.woken(1)), 0)
 
 
 def resident_kib(peer):
@@ -302,7 +302,7 @@ def crowds(rows, here, there, kib):
             begun = time.monotonic()
             crowd.leave()
             wait("descriptors to come back", lambda: descriptors(here) <= files + 2, 10 * GONE_S)
-            rows.add(case, "they vanish: descriptors are back", "s", time.monotonic() - begun, GONE_S)
+            rows.add(case, "clients vanish: until their descriptors are closed", "s", time.monotonic() - begun, GONE_S)
 
 
 # ---- gossip ----
@@ -315,14 +315,14 @@ def gossip(rows, queries, rounds):
             cluster.wait_alive(60)
             peer = cluster.peers[0]
             register_again(peer, SERVICE, 1)
-            wait("HTTP", lambda: len(get(peer, PATHS["own API"])[0]) == 1, 30)
+            wait("HTTP", lambda: len(get(peer, PATHS["Kith's API"])[0]) == 1, 30)
             before = late_ms(peer)
             asking = threading.Thread(target=dnsperf, args=(peer.addr, queries, "-l", SECONDS, "-q", "200"))
             asking.start()
-            wrk(Side("kith", url(peer, PATHS["own API"]), peer.pid), CONNECTIONS)
+            wrk(Side("kith", url(peer, PATHS["Kith's API"]), peer.pid), CONNECTIONS)
             asking.join()
-            rows.add("3 peers, probes late by at most", "at rest, from the start", "ms", before)
-            rows.add("3 peers, probes late by at most", "full load of HTTP and DNS", "ms", late_ms(peer), LATE_MS)
+            rows.add("3 hosts, longest delay of a probe", "idle", "ms", before)
+            rows.add("3 hosts, longest delay of a probe", "full load of HTTP and DNS", "ms", late_ms(peer), LATE_MS)
 
 
 def http(options):

@@ -66,11 +66,11 @@ def sent(result, what):
 
 def in_simulator(rows):
     for peers in PEERS:
-        case = "%d peers, simulated" % peers
+        case = "%d hosts, simulated" % peers
         for seed in range(1, 1 + SEEDS[peers]):
             without, counted = simulated(peers, seed), simulated(peers, seed, "--count", "1")
             decided = counted["race"]["counted"] + counted["race"]["told_false"]
-            for metric, unit, what in (("messages of one decision", "", "sent_frames"), ("bytes of one decision", "B", "sent")):
+            for metric, unit, what in (("messages for each write", "", "sent_frames"), ("bytes for each write", "B", "sent")):
                 rows.add(case, metric, unit, (sent(counted, what) - sent(without, what)) / decided)
             rows.add(case, "virtual time, p50", "ms", counted["race"]["p50_us"] / 1e3)
             rows.add(case, "virtual time, p99", "ms", counted["race"]["p99_us"] / 1e3)
@@ -121,7 +121,7 @@ def by_processes(rows, rounds):
         sides = [Side("kith", "http://%s:%d" % (here.addr, PORT), here.pid),
                  Side("etcd", "http://%s:2379" % etcd.addresses[0], etcd.servers[0].process.pid)]
         for connections in CONNECTIONS:
-            case = "%d peers, %d at a time" % (MEMBERS, connections)
+            case = "%d hosts, %d at a time" % (MEMBERS, connections)
             for number in range(rounds):
                 prefix = "k%03d" % number
                 scripts = {"kith": KITH_LUA % prefix, "etcd": ETCD_LUA % ("%s%03d" % ("e", number))}
@@ -137,7 +137,7 @@ def by_processes(rows, rounds):
                     row = rows.row(case, metric, "us", versus=ETCD_NAME)
                     row.kith_values.append(getattr(f["kith"], what))
                     row.peer_values.append(getattr(f["etcd"], what))
-                row = rows.row(case, "decisions a second", "1/s", versus=ETCD_NAME)
+                row = rows.row(case, "writes a second", "1/s", versus=ETCD_NAME)
                 row.kith_values.append(f["kith"].per_s)
                 row.peer_values.append(f["etcd"].per_s)
                 time.sleep(1)  # what was deleted is told

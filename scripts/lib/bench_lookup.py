@@ -148,10 +148,10 @@ def add(rows, case, kind, figures, must):
             rows.add(case, "rows written a second", "1/s", figures["written_s"])
         return
     if kind == CLOCK:
-        rows.add(case, "of this, reading the clock", "us", figures["p50_us"])
+        rows.add(case, "of that, reading the clock", "us", figures["p50_us"])
         return
     title, most = RIVALS[kind]
-    row = rows.row(case, "p50 beside " + title, "us", must[2] if kind == "lmdb" else most, versus=title)
+    row = rows.row(case, "p50, against " + title, "us", must[2] if kind == "lmdb" else most, versus=title)
     row.peer_values.append(figures["p50_us"])
     row.kith_values.append(rows.row(case, "p50", "us").kith_values[-1])
 
@@ -163,7 +163,7 @@ def lookup(options):
         with Stores(instances // PER_SERVICE) as stores:
             for threads in THREADS:
                 for rows_s in (0, WRITER_ROWS_S):
-                    case = "%d, %d thread%s%s" % (instances, threads, "s" * (threads > 1), ", writer" if rows_s else "")
+                    case = "%d instances, %d thread%s%s" % (instances, threads, "s" * (threads > 1), ", writer" if rows_s else "")
                     for _ in range(options.rounds or 3):
                         for kind in ("kith", CLOCK, *RIVALS):
                             add(rows, case, kind, stores.read(kind, threads, rows_s), musts(instances, threads, rows_s))

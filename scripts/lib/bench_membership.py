@@ -191,8 +191,8 @@ class Bench:
         took = time.monotonic() - begin
         for pid, cpu in zip(pids, before):
             self.add(side, "cpu", "idle CPU", "%", 100 * (procfs.cpu_seconds(pid) - cpu) / took)
-            self.add(side, "pss", "memory, proportional", "MiB", procfs.memory_mib(pid, "Pss"))
-            self.add(side, "rss", "memory, resident", "MiB", procfs.memory_mib(pid, "Rss"))
+            self.add(side, "pss", "memory, PSS", "MiB", procfs.memory_mib(pid, "Pss"))
+            self.add(side, "rss", "memory, RSS", "MiB", procfs.memory_mib(pid, "Rss"))
 
     def sent(self, side):
         """As idle, on hosts whose interfaces count."""
@@ -203,7 +203,7 @@ class Bench:
         time.sleep(self.options.seconds)
         took = time.monotonic() - begin
         for pid, sent in zip(pids, before):
-            self.add(side, "sent", "idle, sent with headers", "B/s", (procfs.sent_bytes(pid) - sent) / took)
+            self.add(side, "sent", "idle traffic sent, with headers", "B/s", (procfs.sent_bytes(pid) - sent) / took)
 
     def pauses(self, side):
         plan = Pauses(side, self.options.pause_seconds)

@@ -33,8 +33,8 @@ def choices(rows: Rows, rounds: int) -> None:
                     raise Failed("%s: %d choices failed" % (case, figures["failed"]))
                 for metric, most in (("p50", CHOICE_P50_US), ("p99", CHOICE_P99_US)):
                     above = figures["pick_%s_us" % metric] - figures["lookup_%s_us" % metric]
-                    rows.add(case, "a choice above a lookup, %s" % metric, "us", above, most)
-                rows.add(case, "to end it, p50", "us", figures["done_p50_us"])
+                    rows.add(case, "kith_pick() beyond its lookup, %s" % metric, "us", above, most)
+                rows.add(case, "kith_done(), p50", "us", figures["done_p50_us"])
 
 
 def mesh(options: argparse.Namespace) -> Rows:

@@ -131,6 +131,6 @@ def between_hosts(rows: Rows, rounds: int) -> None:
         wait("it answers", functools.partial(pair.answers, own), 60)
         with by_hand(pair) as other:
             found = [(pair.median_us(own), pair.median_us(other)) for _ in range(rounds)]
-    row = rows.row("detour to another host, mutual TLS", "p50, beside HAProxy by hand", "us", must=DETOUR, versus="HAProxy by hand")
+    row = rows.row("a request to another host, mutual TLS", "p50", "us", must=DETOUR, versus="a hand-written HAProxy")
     row.kith_values += [kith for kith, _ in found]
     row.peer_values += [hand for _, hand in found]

@@ -118,10 +118,11 @@ def cache(rows: Rows, rounds: int, cluster: Cluster) -> None:
     start_redis(cluster)
     for _ in range(rounds):
         here, there, seen = cached("get", os.path.join(cluster.peers[0].data, "lookup"), "cache")
-        rows.add("cache, 200 B", "an answer from the first tier", "us", here, must=1)
-        rows.add("cache, 200 B", "an answer from redis", "us", there)
-        rows.add("cache, 200 B", "until another's change is seen", "us", seen)
-    rows.add("cache, Zipf (1.0), 1,000,000 keys", "misses with room for a tenth", "%", cached("zipf", "1000000", "10000000")[0], must=20)
+        rows.add("cache, 200 B", "a read from the local tier", "us", here, must=1)
+        rows.add("cache, 200 B", "a read from Redis", "us", there)
+        rows.add("cache, 200 B", "until another program's change is visible", "us", seen)
+    rows.add("cache, Zipf (1.0), 1,000,000 keys", "miss rate with capacity for a tenth", "%",
+             cached("zipf", "1000000", "10000000")[0], must=20)
 
 
 @contextlib.contextmanager
@@ -142,8 +143,8 @@ def bare(cluster: Cluster, port: int, encrypted: bool) -> Iterator[Nats]:
 def rate(rows: Rows, rounds: int, cluster: Cluster, ours: Nats) -> None:
     """In short turns and in random order: the disk decides, and its pace changes within seconds."""
     case, must = "200 B, 64 in flight, synced", round(1 / SHARE, 3)
-    same = rows.row(case, "an acknowledged message, both by TLS", "us", must=must, versus="nats-server")
-    clear = rows.row(case, "what TLS costs: the other in the clear", "us", versus="nats-server")
+    same = rows.row(case, "an acknowledged message, both with TLS", "us", must=must, versus="nats-server")
+    clear = rows.row(case, "the same, against a server without TLS", "us", versus="nats-server")
     with bare(cluster, 4333, encrypted=True) as encrypted, bare(cluster, 4334, encrypted=False) as plain:
         sides = [(ours, same.kith_values), (encrypted, same.peer_values), (plain, clear.peer_values)]
         for _ in range(TURNS * rounds):

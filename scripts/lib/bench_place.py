@@ -51,9 +51,9 @@ def decide(rows: Rows) -> None:
     done = subprocess.run([os.path.join(ROOT, "build/test/bench/bench-decide"), str(HOSTS), str(INSTANCES), "1000"],
                           capture_output=True, text=True, check=True)
     a_second, median, most = (float(word) for word in done.stdout.split())
-    rows.add(case, "a decision, of all at once", "us", 1e6 / a_second, must=1e6 / NOMAD_A_SECOND)
+    rows.add(case, "a decision, when all are placed at once", "us", 1e6 / a_second, must=1e6 / NOMAD_A_SECOND)
     rows.add(case, "a decision, median", "us", median)
-    rows.add(case, "a decision, 99 of 100", "us", most, must=1000)
+    rows.add(case, "a decision, p99", "us", most, must=1000)
 
 
 def spread(rows: Rows) -> None:
@@ -63,7 +63,7 @@ def spread(rows: Rows) -> None:
     if done.returncode:
         raise Skipped(done.stderr.strip() or "kith-sim failed")
     placed = json.loads(done.stdout)["measured"]["placed"]
-    for name, key in (("half of the hosts have all", "p50"), ("99 of 100 have", "p99")):
+    for name, key in (("until half of the hosts have all placements", "p50"), ("the same for 99 %", "p99")):
         rows.add("2,000 on 200 simulated hosts", name, "ms", placed[key])
     rows.add("2,000 on 200 simulated hosts", "hosts that lack some after 2 s", "", placed["missing"])
 
@@ -80,16 +80,16 @@ def place(options: argparse.Namespace) -> Rows:
     for name in LISTS:
         found = runs(folder, name, seeds, 0)
         fresh[name] = sum(one[0] for one in found) / seeds
-        row = rows.row(name, "GPUs left over, mean", "%", must=1, versus="best fit")
+        row = rows.row(name, "unallocated GPUs, mean", "%", must=1, versus="best fit")
         row.kith_values.append(100 - fresh[name])
         row.peer_values.append(100 - others[name, "BestFit"])
         for one in found:
             rows.add("1,523 hosts", "a decision, median", "us", one[1])
-            rows.add("1,523 hosts", "a decision, 99 of 100", "us", one[2], must=1000)
-    row = rows.row("default", "GPUs left over, beside FGD", "%", must=100 - others["default", "FGD"] + NEAR_FGD, versus="FGD", own=True)
+            rows.add("1,523 hosts", "a decision, p99", "us", one[2], must=1000)
+    row = rows.row("default", "unallocated GPUs, against FGD", "%", must=100 - others["default", "FGD"] + NEAR_FGD, versus="FGD", own=True)
     row.kith_values.append(100 - fresh["default"])
     row.peer_values.append(100 - others["default", "FGD"])
     found = runs(folder, "default", seeds, LATE)
     share = sum(one[0] for one in found) / seeds
-    rows.add("default, views up to 2 s old", "GPUs more left over", "%", fresh["default"] - share, must=NEAR_FRESH)
+    rows.add("default, views up to 2 s old", "additional unallocated GPUs", "%", fresh["default"] - share, must=NEAR_FRESH)
     return rows

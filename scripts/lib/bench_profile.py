@@ -49,8 +49,8 @@ def named(rows: Rows, case: str, command: list[str]) -> None:
         finally:
             program.kill()
     hot = sum(us for stack, us in stacks.items() if stack.split(";")[-1].startswith("hot_function "))
-    rows.add(case, "not in hot_function (25 % are not)", "%", 100 - 100 * hot / sum(stacks.values()), must=49)
-    rows.add(case, "kith-profile itself, of a processor", "%", 10 * (usage.ru_utime + usage.ru_stime))
+    rows.add(case, "samples outside a function that takes 75 %", "%", 100 - 100 * hot / sum(stacks.values()), must=49)
+    rows.add(case, "kith-profile itself, of one core", "%", 10 * (usage.ru_utime + usage.ru_stime))
 
 
 def profile(options: argparse.Namespace) -> Rows:
@@ -58,7 +58,7 @@ def profile(options: argparse.Namespace) -> Rows:
     rows = Rows(options.name, "perf record" if perf else None)
     for case, command in PROGRAMS.items():
         named(rows, case, command[:-1])
-        row = rows.row(case, "the program takes more, at 99 Hz", "%", must=2, versus=bool(perf), own=True)
+        row = rows.row(case, "overhead at 99 Hz", "%", must=2, versus=bool(perf), own=True)
         with tempfile.TemporaryDirectory() as folder, \
                 subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
             for _ in range(options.rounds or PAIRS):

@@ -207,11 +207,11 @@ def detour(rows: Rows, lab: Lab, where: dict[str, str], rounds: int) -> None:
     for _ in range(rounds):
         for name, at in sides.items():
             found[name].append(median_us(at))
-    for name, metric, must in (("traced", "p50, beside HAProxy by hand", DETOUR), ("plain", "p50, beside one without log and ids", None)):
-        row = rows.row("detour", metric, "us", must=must, versus="HAProxy by hand")
+    for name, metric, must in (("traced", "p50", DETOUR), ("plain", "p50, against one without logging and tracing", None)):
+        row = rows.row("a request through the mesh", metric, "us", must=must, versus="a hand-written HAProxy")
         row.kith_values += found["kith"]
         row.peer_values += found[name]
-    rows.row("detour", "without any proxy, p50", "us").kith_values += found["direct"]
+    rows.row("a request through the mesh", "without any proxy, p50", "us").kith_values += found["direct"]
 
 
 def paced(at: str, per_s: float, seconds: int, *more: str) -> dict[str, float]:
@@ -238,7 +238,7 @@ def overload(rows: Rows, lab: Lab) -> None:
     """More than the servers can do: who is served is served soon, and the others hear so at once."""
     found = paced(lab.at("worker"), OVERLOAD * capacity(), 15, "refused")
     rows.add("load of 160 %", "p50", "ms", found["p50_us"] / 1000, OVERLOAD_MS)
-    rows.add("load of 160 %", "refused", "%", 100 * found["refused"] / (found["refused"] + found["count"]))
+    rows.add("load of 160 %", "rejected", "%", 100 * found["refused"] / (found["refused"] + found["count"]))
 
 
 def unequal(rows: Rows, lab: Lab, where: dict[str, str]) -> None:
@@ -255,7 +255,7 @@ def unequal(rows: Rows, lab: Lab, where: dict[str, str]) -> None:
     for name in sides:
         rows.add("ten servers", "%s, p99" % name, "ms", before[name])
         rows.add("one of ten is slow", "%s, p99" % name, "ms", after[name])
-        rows.add("one of ten is slow", "%s, times that before" % name, "", after[name] / before[name], SLOW if name == "kith" else None)
+        rows.add("one of ten is slow", "%s, relative to before" % name, "", after[name] / before[name], SLOW if name == "kith" else None)
 
 
 def failing(rows: Rows, lab: Lab) -> None:

@@ -62,12 +62,12 @@ def add(rows, clients, kith, etcd):
         row.kith_values.append(kith[key])
         row.peer_values.append(etcd[key])
     # Rows demand "at most": what is to be large is told by its inverse.
-    row = rows.row(case, "time of one, all clients together", "us", rate, versus=True)
+    row = rows.row(case, "time for each, all clients together", "us", rate, versus=True)
     row.kith_values.append(1e6 / kith["per_s"])
     row.peer_values.append(1e6 / etcd["per_s"])
     rows.add(case, "registrations a second", "1/s", kith["per_s"])
     rows.row(case, "etcd's puts a second", "1/s").kith_values.append(etcd["per_s"])
-    rows.add(case, "the longest wait beside the p50", "x", kith["max_us"] / kith["p50_us"], longest)
+    rows.add(case, "longest wait, relative to the p50", "x", kith["max_us"] / kith["p50_us"], longest)
 
 
 def both(clients, first):

@@ -52,7 +52,7 @@ def compare(rows: Rows, case: str, pair: tuple[Peer, Peer], per_s: Callable[[Pee
     for peer in (ours, theirs, theirs, ours):
         rates[peer].append(per_s(peer))
     mine, other = (1e6 / statistics.mean(rates[peer]) for peer in pair)
-    beside(rows, case, "time of one", "us", mine, other, versus="released")
+    beside(rows, case, "time for each request", "us", mine, other, versus="released")
     rows.add(case, "ratio within a round", "x", mine / other, must)
 
 
@@ -69,7 +69,7 @@ def reads(rows: Rows) -> None:
 
 def registrations(rows: Rows) -> None:
     with both(1) as pair:
-        compare(rows, "register, 100 clients", pair, lambda p: bench_register.run("kith", p.socket, 100, TURN_S)["per_s"])
+        compare(rows, "registrations, 100 clients", pair, lambda p: bench_register.run("kith", p.socket, 100, TURN_S)["per_s"])
 
 
 def keys(rows: Rows) -> None:

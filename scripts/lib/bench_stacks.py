@@ -130,10 +130,10 @@ def one_host(rows: Rows, rounds: int) -> None:
         cluster.start()
         cluster.wait_alive(60)
         figures: list[tuple[Any, Callable[[Endpoint, Endpoint], float]]] = [
-            (rows.row("one host", "stream between two containers", "s/GiB", NETWORK_MAX, versus=True), seconds_per_gib),
+            (rows.row("one host", "transfer between two containers", "s/GiB", NETWORK_MAX, versus=True), seconds_per_gib),
             (rows.row("one host", "round trip between two containers", "us", NETWORK_MAX, versus=True), round_trip_us)]
-        start = rows.row("one host", "ten containers, until all answer", "s", START_MAX, versus=True)
-        memory = rows.row("one host", "memory beside the ten programs", "MiB", MEMORY_MAX, versus=True)
+        start = rows.row("one host", "ten containers, until all respond", "s", START_MAX, versus=True)
+        memory = rows.row("one host", "memory of all but the ten programs", "MiB", MEMORY_MAX, versus=True)
         for number in range(rounds + 1):  # the first one unpacks the image
             mine = start_seconds(cluster, [cluster.program("kith"), "-a", peer.socket, "deploy", "-f", project], kith_env,
                                  cluster.host(peer), peer.addr)
@@ -162,8 +162,8 @@ def two_hosts(rows: Rows, rounds: int) -> None:
         wait("the tunnel", lambda: cluster.get(a[0], b[1], 80, "/ok", seconds=1) == "ok", 30)
         tunnel = "kernel WireGuard" if cluster.kernel_has_wireguard() or not shutil.which("wireguard-go") else "wireguard-go"
         for _ in range(rounds):
-            rows.add("two hosts", "stream by " + tunnel, "s/GiB", seconds_per_gib(a, b))
-            rows.add("two hosts", "round trip by " + tunnel, "us", round_trip_us(a, b))
+            rows.add("two hosts", "transfer through " + tunnel, "s/GiB", seconds_per_gib(a, b))
+            rows.add("two hosts", "round trip through " + tunnel, "us", round_trip_us(a, b))
 
 
 def many_containers(rows: Rows, options: argparse.Namespace) -> None:
@@ -208,5 +208,5 @@ def stacks(options: argparse.Namespace) -> Rows:
     rows = Rows(options.name)
     one_host(rows, options.rounds or ROUNDS)
     two_hosts(rows, options.rounds or ROUNDS)
-    rows.add("all", "load of the machine", "", os.getloadavg()[0])
+    rows.add("all", "load average of the machine", "", os.getloadavg()[0])
     return rows

@@ -94,8 +94,8 @@ def start_full(cluster, rows, instances):
     first.start()
     wait("the first peer to load its store", lambda: (info(first) or {}).get("rows", 0) >= made, JOIN_S)
     case = case_of(instances)
-    rows.add(case, "start with them in the store", "s", time.monotonic() - begin)
-    rows.add(case, "memory an instance, after a start", "B", (resident(first) - empty) / instances, MUST_BYTES)
+    rows.add(case, "start with the stored state", "s", time.monotonic() - begin)
+    rows.add(case, "memory for each instance, after a start", "B", (resident(first) - empty) / instances, MUST_BYTES)
     return made, empty
 
 
@@ -113,15 +113,15 @@ def join(cluster, rows, instances, empty):
     told = wait("the second peer to hold all", lambda: same(first, second), JOIN_S, JOIN_POLL_S)
     took = time.monotonic() - begin
     rows.add(case, "join", "s", took, MUST_JOIN_S)
-    rows.row(case, "join beside etcd", "s", versus=True).kith_values.append(took)
-    rows.add(case, "join: processor, sender", "s", procfs.cpu_seconds(first.pid) - before)
-    rows.add(case, "join: processor, joiner", "s", procfs.cpu_seconds(second.pid))
+    rows.row(case, "join, against etcd", "s", versus=True).kith_values.append(took)
+    rows.add(case, "join: CPU time of the sender", "s", procfs.cpu_seconds(first.pid) - before)
+    rows.add(case, "join: CPU time of the new host", "s", procfs.cpu_seconds(second.pid))
     rows.add(case, "join: exchanged", "MiB", bytes_of(told) / 1024 / 1024)
-    rows.add(case, "join: sender's probes late by", "ms", late_ms(first), MUST_LATE_MS)
+    rows.add(case, "join: longest delay of the sender's probes", "ms", late_ms(first), MUST_LATE_MS)
     wait("the joiner's disk", lambda: info(second)["counters"]["store_unstored"] == 0, JOIN_S)
-    rows.add(case, "join: all on the joiner's disk", "s", time.monotonic() - begin)
+    rows.add(case, "join: until all is on disk", "s", time.monotonic() - begin)
     time.sleep(QUIET_S)
-    rows.add(case, "memory an instance, after a join", "B", (resident(second) - empty) / instances, MUST_BYTES)
+    rows.add(case, "memory for each instance, after a join", "B", (resident(second) - empty) / instances, MUST_BYTES)
 
 
 def repair(cluster, rows, instances, differing):
@@ -135,8 +135,8 @@ def repair(cluster, rows, instances, differing):
     told = wait("%d rows to be repaired" % differing, lambda: same(first, second), REPAIR_S)
     case = "%d of %d differ" % (differing, instances)
     rows.add(case, "repair: exchanged", "KiB", bytes_of(told) / 1024, MUST_REPAIR_KIB if differing == 10 else None)
-    rows.add(case, "repair: after it had started", "s", time.monotonic() - begin)
-    rows.add(case, "repair: probes of either late by", "ms", max(late_ms(first), late_ms(second)), MUST_LATE_MS)
+    rows.add(case, "repair: duration", "s", time.monotonic() - begin)
+    rows.add(case, "repair: longest delay of a probe", "ms", max(late_ms(first), late_ms(second)), MUST_LATE_MS)
 
 
 # ---- etcd ----
@@ -175,7 +175,7 @@ def start_etcd(folder, member, cluster):
 def join_etcd(rows, case, keys, size):
     folder = tempfile.mkdtemp(prefix="kith-bench-")
     name = ["m%d=http://%s:2380" % pair for pair in enumerate(ETCD)]
-    row = rows.row(case, "join beside etcd", "s", versus=True)
+    row = rows.row(case, "join, against etcd", "s", versus=True)
     try:
         with start_etcd(folder, 0, name[0]):
             wait("etcd to answer", lambda: answers(socket.AF_INET, (ETCD[0], 2379)) and count_etcd(0) == 0, 30)
@@ -199,7 +199,7 @@ def registered(rows, instances):
         made = tool(cluster, "register", peer.data, instances)
         peer.start()
         wait("the peer to load its store", lambda: (info(peer) or {}).get("rows", 0) >= made, JOIN_S)
-        rows.add("%d registrations" % instances, "memory an instance, after a start", "B",
+        rows.add("%d registrations" % instances, "memory for each instance, after a start", "B",
                  (resident(peer) - empty) / instances, MUST_BYTES)
 
 

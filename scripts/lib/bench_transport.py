@@ -7,7 +7,7 @@ from bench_rows import Rows
 from cluster import ROOT, Failed
 
 BASE = ("tcp", False)  # what the others are compared with
-METRICS = (("throughput", "1/s", "per_s"), ("round trip, median", "us", "p50_us"), ("round trip, 99 %", "us", "p99_us"))
+METRICS = (("throughput", "1/s", "per_s"), ("round trip, median", "us", "p50_us"), ("round trip, p99", "us", "p99_us"))
 
 
 def measure(seconds):
