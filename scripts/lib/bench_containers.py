@@ -66,6 +66,7 @@ def make_bundle(data: str, instance: str, folder: str) -> None:
         config = json.load(f)
     image = next(n for n in os.listdir(os.path.join(data, "images")) if n.startswith("sha256-"))
     root = os.path.join(folder, "root")
+    os.makedirs(folder)
     subprocess.run(["umoci", "raw", "unpack", "--image", os.path.join(data, "images", image, "layout:image"), root], check=True)
     config["process"]["args"] = ["/bin/sleep", "1000"]
     config["root"]["path"] = root
