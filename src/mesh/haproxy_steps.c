@@ -4,6 +4,10 @@
 #include "mesh/haproxy_marks.h"
 #include "mesh/haproxy_tls.h"
 
+/* The defaults of a server in the configuration. HAProxy 2.6 gives an added one no pool of idle connections, so each
+ * request would open a connection, and make a TLS handshake with another host. */
+#define POOL " pool-max-conn -1 pool-purge-delay 5s"
+
 static void add(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                 const struct mesh_server *server)
 {
@@ -12,7 +16,8 @@ static void add(struct buf *out, const struct mesh *m, const struct mesh_service
     haproxy_server(out, s, server);
     buf_byte(out, ' ');
     haproxy_server_options(out, m, s, server);
-    buf_printf(out, " weight %u maxconn %u\n", (unsigned)server->weight, (unsigned)server->limit);
+    buf_printf(out, " weight %u maxconn %u" POOL "\n", (unsigned)server->weight,
+               (unsigned)server->limit);
 }
 
 static void set_state(struct buf *out, const struct mesh_service *s,

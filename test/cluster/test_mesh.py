@@ -37,6 +37,8 @@ class Web(http.server.BaseHTTPRequestHandler):
             time.sleep(0.3)
         bad = self.path != "/health" and ("BAD" in os.environ or os.path.exists(os.path.join(FOLDER, "bad-" + ID)))
         text = ("%s %s" % (ID, self.headers.get("traceparent"))).encode()
+        if "Show-Port" in self.headers:
+            text = b"%d" % self.client_address[1]
         small = b"Content-Encoding: gzip\\r\\n" if self.headers.get("Accept-Encoding") == "gzip" else b""  # it says so
         head = b"HTTP/1.1 %s\\r\\n%sContent-Length: %d\\r\\n\\r\\n" % (b"500 Bad" if bad else b"200 OK", small, len(text))
         self.wfile.write(head + text)
@@ -496,6 +498,23 @@ def kept_connections_find_who_came_later(lab):
         former.wait()
 
 
+def connections_are_reused(lab):
+    """HAProxy reuses its connections to an endpoint that it got without a reload"""
+    peer, real = lab.peers[0], lab.peers[0].ask("endpoints", "web")[0]
+    lab.apply("service: pooled\ncount: 0\nrun: {exec: [/bin/true]}\nports: {http: auto}\nmesh: http\n")
+    at = wait("it has an address", functools.partial(answers, lab, "pooled"), 30)
+    peer.kith("register", "pooled", "%(addr)s:%(port)d" % real, "--id", "pooled")
+    wait("it responds", lambda: get(at)[0] == 200, 30)
+    with contextlib.closing(http.client.HTTPConnection(*at, timeout=10)) as connection:
+        ports = set()
+        for _ in range(50):
+            connection.request("GET", "/", headers={"Show-Port": "1"})
+            ports.add(int(connection.getresponse().read()))
+    peer.kith("deregister", "pooled")
+    if len(ports) > 10:
+        raise Failed("50 requests took %d connections" % len(ports))
+
+
 def the_first_call_waits(lab):
     """A service without an instance starts when it is called, and the calls are answered by it; one that does not start says so"""
     # Without a check, calls are released when the process starts, and HAProxy's retries last only 2 s.
@@ -700,7 +719,8 @@ def main():
                          requests_have_ids, one_ends_under_load, who_fails_is_left_out, who_cannot_be_reached_is_left_out,
                          outlives_the_daemon, steered_during_a_slow_reload, steered_before_the_first_reload,
                          finds_it_without_its_sockets, starts_again_at_once, new_services_and_programs,
-                         kept_connections_find_who_came_later, quiet_connections_begin, the_first_call_waits, somebody_answers_for_it,
+                         kept_connections_find_who_came_later, connections_are_reused, quiet_connections_begin,
+                         the_first_call_waits, somebody_answers_for_it,
                          what_was_answered_is_kept, a_bad_trial_is_withdrawn, a_good_trial_is_promoted,
                          a_version_that_fails_its_callers_goes_back, things_come_and_go, but_not_for_ever, many_services,
                          quiet_connections_last, ends_with_the_host))
