@@ -73,11 +73,16 @@ void haproxy_steps(struct buf *out, struct mesh *m)
     TREE_FOREACH (s, mesh_services, &m->services) {
         if (!s->configured)
             continue;
-        /* HAProxy handles requests between two commands, so servers arrive before others leave. */
-        for (uint32_t i = 0; i < s->servers_n; i++)
-            let_serve(out, m, s, &s->servers[i]);
-        for (uint32_t i = 0; i < s->servers_n; i++)
+        /* HAProxy handles requests between two commands. So servers get a weight before others lose theirs or leave. */
+        for (uint32_t i = 0; i < s->servers_n; i++) {
+            if (s->servers[i].weight)
+                let_serve(out, m, s, &s->servers[i]);
+        }
+        for (uint32_t i = 0; i < s->servers_n; i++) {
+            if (!s->servers[i].weight)
+                let_serve(out, m, s, &s->servers[i]);
             let_leave(out, s, &s->servers[i]);
+        }
         haproxy_marks_steps(out, s);
     }
     haproxy_ingress_steps(out, &m->ingress);
@@ -117,10 +122,15 @@ void haproxy_steps_before_reload(struct buf *out, struct mesh *m)
             continue;
         bool departs = has_departure(s);
 
-        for (uint32_t i = 0; i < s->servers_n; i++)
-            keep_serving(out, s, &s->servers[i], departs);
-        for (uint32_t i = 0; i < s->servers_n; i++)
+        for (uint32_t i = 0; i < s->servers_n; i++) {
+            if (s->servers[i].weight)
+                keep_serving(out, s, &s->servers[i], departs);
+        }
+        for (uint32_t i = 0; i < s->servers_n; i++) {
+            if (!s->servers[i].weight)
+                keep_serving(out, s, &s->servers[i], departs);
             let_leave(out, s, &s->servers[i]);
+        }
     }
 }
 

@@ -286,6 +286,37 @@ static void the_last_server_leaves_only_after_another_serves(void **state)
     hand_over(/* ejected= */ true);
 }
 
+static void a_server_loses_its_weight_only_after_another_has_one(void **state)
+{
+    (void)state;
+    struct mesh m = {0};
+    struct buf out = {0};
+    struct registry_service web = {
+        .name = "web",
+        .address = "127.77.0.1:5480",
+        .spec = {.kind = MESH_KIND_HTTP},
+        .endpoints = {registry_endpoint(1, 8001), registry_endpoint(2, 8002)},
+        .endpoints_n = 2};
+
+    registry_say(&m, &web, 1);
+    struct mesh_server *servers = mesh_find(&m, bytes_str("web"))->servers;
+
+    servers[0].weight = 0;
+    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    for (int slow = 1; slow >= 0; slow--) {
+        servers[slow].weight = 0;
+        servers[!slow].weight = 50;
+        buf_reset(&out);
+        haproxy_steps(&out, &m);
+        const char *gains = strstr(buf_cstr(&out), " weight 50\n");
+
+        assert_non_null(gains);
+        assert_non_null(strstr(gains, " weight 0\n"));
+    }
+    buf_deinit(&out);
+    mesh_deinit(&m);
+}
+
 /* As after a restart of the daemon: this mesh has never written a configuration. */
 static void a_server_leaves_while_its_service_waits_for_a_reload(void **state)
 {
@@ -333,6 +364,7 @@ int main(void)
         cmocka_unit_test(haproxy_has_what_is_wanted_after_any_change),
         cmocka_unit_test(endpoints_come_and_go_without_a_reload),
         cmocka_unit_test(the_last_server_leaves_only_after_another_serves),
+        cmocka_unit_test(a_server_loses_its_weight_only_after_another_has_one),
         cmocka_unit_test(a_server_leaves_while_its_service_waits_for_a_reload),
     };
 
