@@ -386,6 +386,20 @@ bool pool_subvolume_delete(struct pool *p, const char *path)
     return ok;
 }
 
+/* `btrfs send -p` also offers the parent as a source of clones, and that corrupts copies. A direct write into
+ * preallocated space, as InnoDB makes them, can land in place while the parent is taken. Both snapshots then refer to
+ * that extent, which reads as zeros in the parent, and the kernel has the receiver clone it from there. */
+bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, int out)
+{
+    struct btrfs_ioctl_get_subvol_info_args info = {0};
+
+    if (parent && !pool_subvolume_info(parent, &info))
+        return backup_job_fail(p->job, "%s is not a snapshot", parent);
+    struct btrfs_ioctl_send_args args = {.send_fd = out, .parent_root = info.treeid};
+
+    return call(p, open(path, DIRECTORY), BTRFS_IOC_SEND, &args, "send", path);
+}
+
 bool pool_subvolume_hold(const char *path)
 {
     int lock = open(path, DIRECTORY);

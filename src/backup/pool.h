@@ -40,6 +40,8 @@ bool pool_subvolume_create(struct pool *p, const char *path);
 bool pool_subvolume_snapshot(struct pool *p, const char *from, const char *path, bool read_only);
 bool pool_subvolume_seal(struct pool *p, const char *path);   /* makes it a read-only snapshot */
 bool pool_subvolume_delete(struct pool *p, const char *path); /* if it exists */
+/* Writes the stream that `btrfs receive` reads to `out`. `parent` NULL: all of the snapshot, not only its changes. */
+bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, int out);
 /* It cannot be deleted until this process ends. False without a reason: it does not exist. */
 bool pool_subvolume_hold(const char *path);
 /* False without a reason: it is no subvolume. */

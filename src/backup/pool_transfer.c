@@ -47,9 +47,6 @@ bool pool_transfer_send(struct pool_set *s)
     char kind[LINE_BYTES];
     struct ulid parent = read_parent(s, kind);
     const char *snapshot = pool_set_snapshot(s, &s->order->snapshot.id);
-    const char *argv[] = {"btrfs",  "--quiet", "send", "-p", pool_set_snapshot(s, &parent),
-                          snapshot, NULL};
-    struct subprocess send = {.argv = argv, .passes_output = true};
 
     if (!pool_subvolume_hold(snapshot))
         return backup_job_fail(s->job, "the snapshot has been replaced by a newer one");
@@ -57,12 +54,9 @@ bool pool_transfer_send(struct pool_set *s)
         return pool_rsync_send(s, &parent);
     puts(KIND_BTRFS);
     fflush(stdout);
-    if (ulid_is_zero(&parent)) {
-        argv[3] = snapshot;
-        argv[4] = NULL;
-    }
-    return subprocess_run(&send, &s->job->mem) == 0 ||
-           backup_job_fail(s->job, "%s", subprocess_reason(&send, &s->job->mem));
+    return pool_subvolume_send(&s->pool, snapshot,
+                               ulid_is_zero(&parent) ? NULL : pool_set_snapshot(s, &parent),
+                               STDOUT_FILENO);
 }
 
 void pool_transfer_refuse(struct backup_job *job)

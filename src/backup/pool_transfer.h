@@ -4,7 +4,7 @@
  * The two ends of a pass, on the standard input and output, which are sockets. The receiver lists its snapshots, one on
  * each line, and then its kind of pool: "btrfs" or "plain". The sender answers with one line:
  *
- *     btrfs      both have btrfs. The output of `btrfs send` follows, relative to the newest snapshot that both have
+ *     btrfs      both have btrfs. A send stream of btrfs follows, relative to the newest snapshot that both have
  *     !REASON    it cannot send the snapshot
  *     otherwise  see pool_rsync.h
  *

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Standby copies in plain pools: PostgreSQL through power losses, mixed pairs, killed passes, snapshots, and hosts without root."""
+import concurrent.futures
 import contextlib
 import mmap
 import os
@@ -11,6 +12,7 @@ import stat
 import subprocess
 import sys
 import tempfile
+import threading
 from collections.abc import Iterator
 from typing import Any
 
@@ -128,10 +130,43 @@ def mixed_pairs_keep_everything() -> None:
 
 
 def btrfs_pairs_keep_everything() -> None:
-    """The same holds for `btrfs send`."""
+    """The same holds for two btrfs pools."""
     with hosts("", "") as cluster:
         copy_both_ways(cluster)
         expect("the fallback", cluster.volume("db")["fallback"], [])
+
+
+def write_like_innodb(prefix: str, over: threading.Event) -> None:
+    """Direct writes into preallocated space. Each file is new, because a snapshot makes btrfs copy the extents of older ones."""
+    page, pages = mmap.mmap(-1, 4096), 32
+    page.write(os.urandom(len(page)))
+    for number in range(2000):
+        fd = os.open("%s%d" % (prefix, number), os.O_WRONLY | os.O_CREAT | os.O_DIRECT)
+        os.posix_fallocate(fd, 0, pages * len(page))
+        for _ in range(pages):
+            os.write(fd, page)
+            over.wait(0.001)
+        os.close(fd)
+        if over.is_set():
+            return
+
+
+def direct_writes_reach_the_standby() -> None:
+    """Pages that are written with O_DIRECT during a snapshot do not arrive as zeros."""
+    with hosts("", "") as cluster:
+        deploy_idle(cluster)
+        cluster.await_protected("db", "manual")
+        over, files = threading.Event(), cluster.files("db")
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            writers = [pool.submit(write_like_innodb, "%s/%d-" % (files, number), over) for number in range(4)]
+            try:
+                for _ in range(8):
+                    cluster.await_pass("db")
+            finally:
+                over.set()
+        for writer in writers:
+            writer.result()
+        expect_copy(cluster)
 
 
 def stops_of(cluster: CopyCluster) -> int:
@@ -343,8 +378,8 @@ def a_lost_image_is_not_replaced() -> None:
 
 
 if __name__ == "__main__":
-    finish(lambda: story(mixed_pairs_keep_everything, btrfs_pairs_keep_everything, plain_pairs_keep_everything,
-                         postgres_survives_power_losses, killed_passes_leave_only_complete_copies, snapshots_work_in_plain_pools,
-                         data_directories_work_in_plain_pools, a_process_fails_over_without_root,
+    finish(lambda: story(mixed_pairs_keep_everything, btrfs_pairs_keep_everything, direct_writes_reach_the_standby,
+                         plain_pairs_keep_everything, postgres_survives_power_losses, killed_passes_leave_only_complete_copies,
+                         snapshots_work_in_plain_pools, data_directories_work_in_plain_pools, a_process_fails_over_without_root,
                          hosts_without_root_copy_their_own_files, a_standby_without_root_refuses_other_owners,
                          a_standby_with_root_refuses_a_host_without, a_writer_that_is_not_paused_is_noticed, a_lost_image_is_not_replaced))
