@@ -24,6 +24,8 @@ from web import PORT, curl, get, put, url
 PEERS = (5, 50, 300)
 SEEDS = {5: 5, 50: 3, 300: 1}
 UNTIL_S = {5: 60, 50: 30, 300: 15}
+# The traffic of a start varies by more than that of the writes, so the cluster has already formed.
+SCENARIO = os.path.join(ROOT, "test/sim/measure/key-writes.yaml")
 CONNECTIONS = (1, 32)
 MEMBERS = 5
 ETCD_NET, ETCD_FIRST = "127.0.1", 230
@@ -53,7 +55,7 @@ end
 # ---- the simulator ----
 
 def simulated(peers, seed, *more):
-    done = subprocess.run([os.path.join(ROOT, "build/kith-sim"), "--calm", "--measure", "--peers", str(peers), "--seed", str(seed),
+    done = subprocess.run([os.path.join(ROOT, "build/kith-sim"), "--scenario", SCENARIO, "--peers", str(peers), "--seed", str(seed),
                            "--until", str(UNTIL_S[peers]), "-o", "json", *more], capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise Failed("kith-sim: %s" % (done.stdout[-300:] + done.stderr[-300:]))

@@ -207,7 +207,7 @@ def once(rows, instances, differing, with_etcd):
     registered(rows, instances)
     with Cluster(2, net="127.0.1") as cluster:
         made, empty = start_full(cluster, rows, instances)
-        rows.add(case_of(instances), "rows", "1", made)
+        rows.add(case_of(instances), "rows", "n", made)
         join(cluster, rows, instances, empty)
         for n in differing:
             repair(cluster, rows, instances, n)
