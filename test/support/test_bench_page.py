@@ -6,6 +6,7 @@ import sys
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+import bench  # noqa: E402
 import bench_page  # noqa: E402
 from bench_rows import Rows  # noqa: E402
 
@@ -56,6 +57,9 @@ class Page(unittest.TestCase):
         with open(bench_page.PAGE, encoding="utf-8") as file:
             page = file.read()
         self.assertEqual(len(bench_page.BLOCK.findall(page)), page.count("<!-- scripts/bench"))
+
+    def test_the_real_page_has_every_benchmark(self):
+        self.assertCountEqual(bench_page.benchmarks_of(bench_page.PAGE.read_text(encoding="utf-8")), [*bench.BENCHES, "gossip"])
 
 
 if __name__ == "__main__":
