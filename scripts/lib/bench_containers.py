@@ -60,19 +60,19 @@ def start_ms(program: str, folder: str, intent: bytes) -> float:
     return took
 
 
-def make_bundle(data: str, instance: str, folder: str) -> None:
+def make_bundle(data: str, instance: str, directory: str) -> None:
     """What kith-run had runc make, without kith-init."""
     with open(os.path.join(data, "boxes", instance, "config.json"), encoding="utf-8") as f:
         config = json.load(f)
     image = next(n for n in os.listdir(os.path.join(data, "images")) if n.startswith("sha256-"))
-    root = os.path.join(folder, "root")
-    os.makedirs(folder)
+    root = os.path.join(directory, "root")
+    os.makedirs(directory)
     subprocess.run(["umoci", "raw", "unpack", "--image", os.path.join(data, "images", image, "layout:image"), root], check=True)
     config["process"]["args"] = ["/bin/sleep", "1000"]
     config["root"]["path"] = root
     config["mounts"] = [m for m in config["mounts"] if m["destination"] != "/dev/kith-init"]
     config["linux"]["cgroupsPath"] = "kith-instances/bench-runc"
-    with open(os.path.join(folder, "config.json"), "w", encoding="utf-8") as f:
+    with open(os.path.join(directory, "config.json"), "w", encoding="utf-8") as f:
         json.dump(config, f)
 
 

@@ -39,7 +39,7 @@ struct accusation {
     uint64_t incarnation, stamp;
     kith_time doubt_us; /* it came late, and does not count before; wall clock. 0: it counts */
     bool holds;         /* it is neither deleted nor withdrawn */
-    bool for_good;      /* it says forgotten */
+    bool permanent;     /* it forgets the member */
 };
 
 struct members {
@@ -247,7 +247,7 @@ static void take_verdict(struct members *m, struct node *n, const struct row *ro
     }
     a->doubt_us = a->holds && is_doubtful(m, n, row, &v, wall_us) ? wall_us + MEMBERS_DOUBT : 0;
     m->due_us = a->doubt_us ? kith_time_min(m->due_us, a->doubt_us) : m->due_us;
-    a->for_good = v.forgotten;
+    a->permanent = v.forgotten;
     a->incarnation = row->version.major;
     a->stamp = row->version.minor;
 }
@@ -255,7 +255,7 @@ static void take_verdict(struct members *m, struct node *n, const struct row *ro
 /* It is forgotten until it has begun again, whatever its incarnation. `a` may be NULL, here and below. */
 static bool is_forgotten(const struct member *m, const struct accusation *a)
 {
-    return a && a->holds && a->for_good && (!m->row || m->row->anew < a->stamp);
+    return a && a->holds && a->permanent && (!m->row || m->row->anew < a->stamp);
 }
 
 static bool stands(const struct member *m, const struct accusation *a, uint64_t incarnation)

@@ -29,7 +29,7 @@ struct newcomers {
 
 /* Whoever is at this route was let in. `token`: what the welcome waits for. */
 void newcomers_add(struct newcomers *g, kith_time now_us, uint64_t route, uint64_t token);
-/* Whoever is at this route was let in after `since_us`, which is at most NEWCOMERS_STAY ago. */
+/* Whether the peer at this route was admitted after `since_us`, which is at most NEWCOMERS_STAY ago. */
 bool newcomers_has(const struct newcomers *g, uint64_t route, kith_time since_us);
 /* Are there any? Lets go of those whose time is over. */
 bool newcomers_any(struct newcomers *g, kith_time now_us);
