@@ -254,16 +254,24 @@ class Cluster:
         return [p for p in self.peers if p.process and p.process.poll() is None]
 
     def wait_alive(self, seconds, peers=None, names=None):
-        """Every one of `peers` (the running ones) sees exactly those of `names` (the same ones) alive."""
+        """Every one of `peers` (the running ones) sees exactly those of `names` (the same ones) alive.
+
+        They must also know each other's incarnations. After a quick restart, a host can still be listed as alive from
+        its previous start, and be declared dead a moment later.
+        """
         peers = peers or self.running()
         names = names or {p.name for p in peers}
+        own = {}
 
         def look():
+            views = []
             for peer in peers:
-                seen = {m["name"] for m in peer.ask("members") if m["state"] == "alive"}
-                if seen != names:
+                seen = {m["name"]: m["incarnation"] for m in peer.ask("members") if m["state"] == "alive"}
+                if set(seen) != names:
                     return False
-            return True
+                own.setdefault(peer.name, seen.get(peer.name, 0))
+                views.append(seen)
+            return all(incarnation >= own.get(name, 0) for seen in views for name, incarnation in seen.items())
 
         wait("%d peers see each other alive" % len(peers), look, seconds)
         if self.secure and not self.founded and set(self.seeds()) <= {p.addr for p in peers}:
