@@ -149,10 +149,10 @@ executable(
     build_by_default: not fuzz,
 )
 
-# What hosts show each other, for test/cluster/test_mesh_tls.py.
+# What hosts show each other, for test/cluster/network/test_mesh_tls.py.
 executable(
     'mesh-papers',
-    'cluster/mesh_papers.c',
+    'cluster/network/mesh_papers.c',
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
@@ -211,10 +211,10 @@ shared_module(
     build_by_default: not fuzz,
 )
 
-# Of test/cluster/test_data_moves.py: a kithd that is told which data to bring.
+# Of test/cluster/data/test_data_moves.py: a kithd that is told which data to bring.
 executable(
     'kithd-moving',
-    ['cluster/ask_moves.c', programs['kithd']['sources']],
+    ['cluster/data/ask_moves.c', programs['kithd']['sources']],
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
@@ -223,10 +223,10 @@ executable(
     build_by_default: not fuzz,
 )
 
-# Of test/cluster/test_profile.py.
+# Of test/cluster/add_ons/test_profile.py.
 executable(
     'hot-program',
-    'cluster/hot_program.c',
+    'cluster/add_ons/hot_program.c',
     c_args: system_args + '-fomit-frame-pointer',
     implicit_include_directories: false,
     dependencies: threads,
@@ -237,7 +237,7 @@ executable(
 # A service and a caller that notices when it is away.
 executable(
     'service-caller',
-    'cluster/call_service.c',
+    'cluster/add_ons/call_service.c',
     c_args: system_args,
     implicit_include_directories: false,
     dependencies: [libkith_dep],

@@ -94,7 +94,7 @@ class Pair(Cluster):  # type: ignore[misc]
 
 
 def papers(*words: object) -> str:
-    """Certificates as Kith's hosts have them (test/cluster/mesh_papers.c)."""
+    """Certificates as Kith's hosts have them (test/cluster/network/mesh_papers.c)."""
     program = os.path.join(os.environ.get("KITH_BUILD") or os.path.join(ROOT, "build"), "test", "mesh-papers")
     return subprocess.run([program, *map(str, words)], capture_output=True, text=True, check=True).stdout
 

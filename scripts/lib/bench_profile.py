@@ -13,7 +13,7 @@ from layers import ROOT
 
 PROFILER = os.path.join(ROOT, "build/kith-profile")
 PROGRAMS = {"C": [os.path.join(ROOT, "build/test/hot-program"), "40"],
-            "Python": ["/usr/bin/python3", os.path.join(ROOT, "test/cluster/hot_program.py"), "15"]}
+            "Python": ["/usr/bin/python3", os.path.join(ROOT, "test/cluster/add_ons/hot_program.py"), "15"]}
 BURSTS = 6  # of about 50 ms each, on either side of a pair
 SETTLE_S = 0.15  # until a profiler has attached
 PAIRS = 40

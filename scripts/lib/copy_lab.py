@@ -85,7 +85,7 @@ class Bank:
         self.directory, self.name, self.kind = directory, name, kind
         self.writers: list[Writer] = []
         os.makedirs(directory, exist_ok=True)
-        shutil.copy(os.path.join(ROOT, "test/cluster/bank_database.py"), directory)
+        shutil.copy(os.path.join(ROOT, "test/cluster/data/bank_database.py"), directory)
         self.prefix = []
         if kind in PACKAGES:  # the user of the service may not be allowed into the checkout
             packages, path = PACKAGES[kind]

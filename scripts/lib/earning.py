@@ -1,4 +1,4 @@
-"""A real cluster that earns: what test/cluster/test_earn.py and scripts/bench earn share."""
+"""A real cluster that earns: what test/cluster/add_ons/test_earn.py and scripts/bench earn share."""
 import json
 import os
 import subprocess

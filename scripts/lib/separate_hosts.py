@@ -35,7 +35,7 @@ class SeparateHosts(Cluster):
             raise Skipped("mounts cannot be made private here, as in a chroot")
         super().__init__(peers)
         self.peers: list[Any] = [SeparateHost(self, n) for n in range(1, peers + 1)]
-        self.writer = shutil.copy(os.path.join(ROOT, "test/cluster/moved_database.py"), self.folder)
+        self.writer = shutil.copy(os.path.join(ROOT, "test/cluster/data/moved_database.py"), self.folder)
         with open("/etc/passwd", encoding="utf-8") as file:
             users = file.read()
         for peer in self.peers:

@@ -119,18 +119,23 @@ def suites_named(words, default):
     return [suite for suite in SUITES if suite in map(suite_of, words)] or default
 
 
+def is_named(test, name):
+    """By its own name, or by that of its suite or area."""
+    return test.name == name or test.name.startswith(name.rstrip("/") + "/")
+
+
 def select(words, suites, build):
-    """Without words, the quick tier. A suite or test that is named without a tier is taken from both."""
+    """Without words, the quick tier. A suite, area or test that is named without a tier is taken from both."""
     tests = testplan.tests(suites, build)
     stale = testplan.stale_entries(suites, tests)
     if stale:
         raise UsageError(f"{testplan.LONG_TESTS} lists tests that do not exist: {' '.join(stale)}")
     names = [word for word in words if word not in TIERS]
     for name in names:
-        if name not in SUITES and all(test.name != name for test in tests):
+        if name not in SUITES and not any(is_named(test, name) for test in tests):
             raise UsageError(f"no test {name}; `scripts/test --list {suite_of(name)}` shows the names")
     tests = testplan.in_tiers(tests, [word for word in words if word in TIERS] or (TIERS if names else ["quick"]))
-    return [test for test in tests if not names or test.name in names or suite_of(test.name) in names]
+    return [test for test in tests if not names or any(is_named(test, name) for name in names)]
 
 
 def main(arguments):

@@ -1,8 +1,8 @@
 """Lists the tests of scripts/test as jobs, with their tier and their expected duration.
 
-A test is named SUITE/NAME. It belongs to the tier `long` if NAME starts with `long_` or test/long.txt lists it, and
-otherwise to the tier `quick`. test/durations.txt has the measured durations, which decide only the order and the
-number of tests that run at the same time.
+A test is named SUITE/NAME or SUITE/AREA/NAME. It belongs to the tier `long` if NAME starts with `long_` or
+test/long.txt lists it, and otherwise to the tier `quick`. test/durations.txt has the measured durations, which decide
+only the order and the number of tests that run at the same time.
 """
 import glob
 import json
@@ -15,6 +15,7 @@ from scheduler import Job, Result
 
 TIERS = ["quick", "long"]
 SUITES = ["unit", "lint", "sim", "cluster", "fuzz"]
+PROGRAM_NAMES = ["test_*", "long_*", "*/test_*", "*/long_*"]  # in test/sim and test/cluster
 LONG_TESTS = "test/long.txt"
 DURATIONS = "test/durations.txt"
 DURATIONS_HEADER = "# Written by `scripts/test --record`: name, seconds, CPU seconds. Unit tests under a second are omitted.\n"
@@ -28,8 +29,8 @@ BATCH_TIMEOUT_S = 3600  # a batch job gets only the CPU time that real-time jobs
 COMPUTE_ONLY = {directory.replace("/", "-") for directory in layers.PURE | {"sim", "spec", "view", "jsonschema", "metrics/forecast"}}
 
 # The mesh has fixed addresses, 127.77.0.0/16, and these tests use them outside a network namespace.
-USE_MESH_ADDRESSES = {"cluster/test_mesh.py", "cluster/test_mesh_tls.py", "cluster/test_exposure.py", "cluster/long_autoscaling.py",
-                      "cluster/test_api.py"}
+USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh_tls.py", "cluster/security/test_exposure.py",
+                      "cluster/long_autoscaling.py", "cluster/test_api.py"}
 
 BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn", "replays",
@@ -38,8 +39,8 @@ BUILDS = {
     "build/fuzz": ["scripts/fuzz", "--quick", "--build-only"],
 }
 NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_volume_seeds"}
-TEST_UPGRADES = {"cluster/long_image_layers.py", "cluster/test_ingress.py", "cluster/test_logs_upgrade.py", "cluster/test_network_hosts.py",
-                 "cluster/test_two_teams_upgrade.py", "cluster/test_voter_rule.py"}
+TEST_UPGRADES = {"cluster/stacks/long_image_layers.py", "cluster/network/test_ingress.py", "cluster/network/test_network_hosts.py",
+                 "cluster/observability/test_logs_upgrade.py", "cluster/security/test_two_teams_upgrade.py", "cluster/test_voter_rule.py"}
 
 # Options of scripts/sweep. Sanitizers check the code that every seed runs, and the release build has the many seeds.
 SANITIZED_SWEEPS = {
@@ -85,8 +86,9 @@ def has_commit(commit: str) -> bool:
 
 def test_programs(suite: str, build: str) -> list[Job]:
     """One that is not executable is listed too, and fails: otherwise nobody would notice that it never runs."""
-    paths = [path for prefix in ("test_*", "long_*") for path in sorted(glob.glob(os.path.join(ROOT, "test", suite, prefix)))]
-    jobs = [job(f"{suite}/{os.path.basename(path)}", [path], suite == "cluster") for path in paths if os.path.isfile(path)]
+    top = os.path.join(ROOT, "test")
+    paths = [path for name in PROGRAM_NAMES for path in sorted(glob.glob(os.path.join(top, suite, name)))]
+    jobs = [job(os.path.relpath(path, top), [path], suite == "cluster") for path in paths if os.path.isfile(path)]
     for found in jobs:
         found.environment = {"KITH_BUILD": os.path.join(ROOT, build), "KITH_RELEASE": os.path.join(ROOT, "build")}
     for found in in_tiers(jobs, ["long"]) if suite == "cluster" else []:

@@ -46,7 +46,7 @@ def prometheus(page, _lab):
 
 @scenario("docs/guides/integrate/opentelemetry.md")
 def opentelemetry(page, _lab):
-    """The lab has no receiver. test/cluster/long_otlp.py has one."""
+    """The lab has no receiver. test/cluster/observability/long_otlp.py has one."""
     page.replacements["10.0.0.9"] = "10.0.0.2"
     page.run("kith telemetry set --endpoint")
     page.do("echo Bearer 8f14e45fceea > token.txt")

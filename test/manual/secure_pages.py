@@ -12,7 +12,7 @@ from networked import inside
 from page import scenario
 from projects import DATABASE, PROCESS, STACK, enter
 
-sys.path.insert(0, os.path.join(ROOT, "test/cluster"))
+sys.path.insert(0, os.path.join(ROOT, "test/cluster/security"))
 from test_access_consul import Issuer  # noqa: E402
 
 ROLE = "role: shop\nrules: [{may: run, on: 'service:shop*'}, {may: see, on: cluster}]\n"

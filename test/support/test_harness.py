@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The test harness itself: the scheduler of scripts/test, its selection of tests, and the loopback addresses."""
 import os
+import pathlib
 import random
 import sys
 import tempfile
@@ -113,8 +114,20 @@ class Selection(unittest.TestCase):
     def test_one_test_can_be_named(self):
         self.assertEqual(self.names("cluster/long_cost.py", "lint/docs.py"), {"cluster/long_cost.py", "lint/docs.py"})
 
+    def test_an_area_can_be_named(self):
+        area = {name for name in self.names("cluster") if name.startswith("cluster/data/")}
+        self.assertIn("cluster/data/test_volumes.py", area)
+        self.assertEqual(self.names("cluster/data"), area)
+        self.assertEqual(self.names("cluster/data/"), area)
+        self.assertIn("cluster/data/long_backups.py", self.names("long", "cluster/data"))
+
+    def test_no_cluster_test_is_too_deep_to_be_found(self):
+        top = pathlib.Path(testplan.ROOT, "test")
+        files = {str(path.relative_to(top)) for name in ("test_*.py", "long_*.py") for path in (top / "cluster").rglob(name)}
+        self.assertEqual(self.names("cluster"), files)
+
     def test_a_mistyped_word_is_refused(self):
-        for word in ("lnog", "cluster/test_nothing.py", "--recrod"):
+        for word in ("lnog", "cluster/test_nothing.py", "cluster/dat", "--recrod"):
             self.assertRaises(suites.UsageError, self.names, word)
 
     def test_a_stale_entry_of_the_long_list_is_refused(self):

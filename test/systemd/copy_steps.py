@@ -55,7 +55,7 @@ def write_files(directory):
     bank = pathlib.Path(directory, "bank")
     bank.mkdir()
     host_image(str(bank / "layout"))
-    shutil.copy(os.path.join(ROOT, "test/cluster/bank_database.py"), bank)
+    shutil.copy(os.path.join(ROOT, "test/cluster/data/bank_database.py"), bank)
     for name, text in {"listener.py": LISTENER, "bank-reports.service": LISTENER_UNIT, "bank.yaml": json.dumps(BANK)}.items():
         (bank / name).write_text(text)
 

@@ -1,4 +1,4 @@
-/* Profiles of children of the test. test/cluster/test_profile.py has those of whole programs, by perf events. */
+/* Profiles of the test's children. test/cluster/add_ons/test_profile.py profiles whole programs with perf events. */
 #include "profiler/sampler.h"
 
 #include "profiler/profile_names.h"

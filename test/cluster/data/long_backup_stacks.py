@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""Backups of a Compose project's volumes: into another stack, after a host's death, and on a new cluster."""
+import contextlib
+import json
+import os
+import re
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+from backup_lab import Backups  # noqa: E402
+from cluster import expect, finish, on, story, wait  # noqa: E402
+from networked import NetworkedCluster  # noqa: E402
+
+# `app` adds a line to one volume and then to the other. `worker` notes in the first how many the second has.
+APP = "while :; do echo x >> /rows/log; echo x >> /uploads/log; usleep 2000; done"
+WORKER = "while :; do wc -l < /uploads/log >> /rows/seen; usleep 5000; done"
+
+
+def deploy(lab, stack):
+    common = {"image": lab.cluster.probe_image(), "volumes": ["rows:/rows", "uploads:/uploads"], "stop_signal": "SIGKILL"}
+    extension = {"min_up": "100ms", "secrets": {"TOKEN": "api-token"}, "backup": str(lab.target)}
+    services = {"app": {**common, "entrypoint": ["sh", "-c", APP], "x-kith": extension},
+                "worker": {**common, "entrypoint": ["sh", "-c", WORKER], "x-kith": {"min_up": "100ms"}}}
+    path = lab.write("compose.yaml", json.dumps({"services": services, "volumes": {"rows": {}, "uploads": {}}}))
+    return "deploy", "-p", stack, "-f", path
+
+
+def run(lab, service, script):
+    lab.instance(service)
+    return lab.kith("exec", service, "--", "sh", "-c", script).strip()
+
+
+def describe(lab, service):
+    return run(lab, service, "cd /uploads; stat -c '%n %a %u:%g %h %F %Y' photo same; readlink link; cat photo; echo $TOKEN")
+
+
+def volumes_are_captured_at_one_instant(lab):
+    """Both volumes and both writers are at the same point. A link out of a volume stays a link."""
+    lab.kith("backups", "init")
+    lab.kith("secret", "set", "api-token", lab.write("token", "the-token"))
+    lab.kith(*deploy(lab, "shop"))
+    lab.await_state("shop-app", "ok")
+    run(lab, "shop-app", "cd /uploads; echo picture > photo; ln photo same; chown 33:34 photo; chmod 640 photo; ln -s /etc link")
+    lab.files = describe(lab, "shop-app")
+    copy = lab.extract("shop-app", re.search(r"snapshot (\w+)", lab.kith("backups", "run", "-p", "shop", "app"))[1])
+    rows, uploads = ((copy / part / "log").read_text().count("\n") for part in ("volume-rows", "volume-uploads"))
+    expect("how far the first volume is ahead", rows - uploads in (0, 1), True)
+    expect("the worker is not ahead", int((copy / "volume-rows/seen").read_text().split()[-1]) <= uploads, True)
+    expect("the link", os.readlink(copy / "volume-uploads/link"), "/etc")
+    expect("the volumes' backups", {v["backup"] for v in lab.cluster.peers[0].ask("volumes")}, {lab.status("shop-app")["saved"]})
+
+
+def another_stack_gets_a_copy(lab):
+    """Owners, modes, times and links arrive. Both users of the volumes restart, and the original does not."""
+    lab.kith(*deploy(lab, "staging"))
+    before = {name: lab.instance(name)["pid"] for name in ("shop-app", "staging-app", "staging-worker")}
+    lab.kith("restore", "-p", "staging", "app", "--from", "shop-app")
+    for name in ("staging-app", "staging-worker"):
+        wait("a new process of " + name, lambda n=name: lab.instance(n)["pid"] != before[n], 120)
+    expect("the copy", describe(lab, "staging-app"), lab.files)
+    expect("the original's process", lab.instance("shop-app")["pid"], before["shop-app"])
+    lab.kith("down", "staging", "--volumes")
+
+
+def empty_data_replace_no_backup(lab):
+    """The first backup of the empty volumes is refused. The restore brings the data back, and backups go on."""
+    lab.refusal("of other data", "backups", "run", "shop-app")
+    expect("the empty volume", run(lab, "shop-app", "ls /uploads"), "log")
+    pid = lab.instance("shop-app")["pid"]
+    lab.kith("restore", "shop-app")
+    wait("a new process", lambda: lab.instance("shop-app")["pid"] != pid, 120)
+    expect("the files and the secret", describe(lab, "shop-app"), lab.files)
+    lab.await_state("shop-app", "ok")
+
+
+def a_dead_host_is_replaced(lab):
+    """While the host is down, the restore says what to do."""
+    victim = lab.holder("shop-app")
+    lab.cluster.hosts.silence(victim.number)
+    victim.kill_host()
+    lab.await_state("shop-app", "unavailable")
+    lab.refusal("volume move VOLUME --empty", "restore", "shop-app")
+    lab.kith("volume", "move", "shop_rows", "--empty", "--wait", "--timeout", "180s")
+    empty_data_replace_no_backup(lab)
+
+
+def a_new_cluster_gets_it_all_back(lab):
+    """Only the repository and the password file are left. The files and the secret return."""
+    password = lab.password.read_text()
+    lab.destroy()
+    with NetworkedCluster(1) as cluster:
+        new = Backups(cluster, str(lab.target))
+        new.files = lab.files
+        cluster.start().wait_alive(60)
+        new.password.write_text(password)
+        new.kith("backups", "init")
+        new.refusal("no secret api-token", *deploy(new, "shop"))
+        expect("the secrets", new.kith("backups", "secrets", str(new.target / "shop-app")), "restored: api-token\n")
+        new.kith(*deploy(new, "shop"))
+        empty_data_replace_no_backup(new)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as target, contextlib.ExitStack() as hosts:
+        lab = Backups(hosts.enter_context(NetworkedCluster(3)), target)
+        lab.destroy = hosts.close
+        lab.cluster.start().wait_alive(60)
+        return story(*on(lab, volumes_are_captured_at_one_instant, another_stack_gets_a_copy, a_dead_host_is_replaced,
+                         a_new_cluster_gets_it_all_back))
+
+
+finish(main)

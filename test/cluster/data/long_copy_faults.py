@@ -1,0 +1,109 @@
+#!/usr/bin/python3
+"""Standby copies on two hosts, and with too few hosts, full disks, a lost pool and a disk that is btrfs itself."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+from cluster import expect, finish, story, wait  # noqa: E402
+from copy_lab import CopyCluster, sh  # noqa: E402
+
+COPIES = {"copies": 1, "every": "1s"}
+
+
+def start(cluster, **more):
+    cluster.start()
+    cluster.wait_alive(60)
+    cluster.run("volume", "create", "db", "--host", "h1")
+    bank = cluster.bank("db")
+    cluster.deploy(bank, **more)
+    bank.await_writer(1)
+    return bank
+
+
+def expect_commits(bank, starts):
+    acks = len(bank.await_writer(starts).acks)
+    wait("more commits", lambda: len(bank.writers[starts - 1].acks) > acks + 20, 60)
+    expect("starts", len(bank.writers), starts)
+
+
+def await_problem(cluster, text):
+    return cluster.await_volume("db", text, lambda v: text in v["problem"])
+
+
+def fill(peer, left_mib):
+    disk = os.statvfs(peer.data)
+    sh("fallocate", "--length", str(disk.f_bavail * disk.f_frsize - (left_mib << 20)), peer.data + "/filler")
+
+
+def two_hosts_take_one_command():
+    """A dead standby stops nothing, and a dead host is replaced by `kith volume promote`. One disk is btrfs, and needs no image."""
+    with CopyCluster(2, disks={2: ("4G", "btrfs")}) as cluster:
+        bank, (first, second) = start(cluster, data=COPIES), cluster.peers
+        cluster.await_protected("db", "manual")
+        expect("an image on btrfs", os.path.exists(second.pool + ".img"), False)
+        second.kill_host()
+        await_problem(cluster, "the standby h2 is down")
+        expect_commits(bank, 1)
+        second.start()
+        cluster.wait_alive(60)
+        expect("promoting beside a live host", "h1" in cluster.refusal("volume", "promote", "db"), True)
+        copied = bank.writers[0].acks[-1][0]
+        cluster.await_pass("db")
+        first.lose_power()
+        await_problem(cluster, "kith volume promote")
+        cluster.run("volume", "promote", "db", "--force", "--wait")
+        bank.handover(2)
+        expect("the copied commits", bank.writers[1].found >= copied, True)
+        first.start()
+        cluster.wait_alive(60)
+        cluster.await_volume("db", "h1 to learn of the promotion", lambda v: v["host"] == "h2")
+        expect("its host", cluster.await_protected("db", "manual")["host"], "h2")
+        expect_commits(bank, 2)
+
+
+def one_host_has_no_standby():
+    """The service runs, and the volume says why it has no copy. A lost pool is reported, and not created again."""
+    with CopyCluster(1) as cluster:
+        bank, [host] = start(cluster, data=COPIES), cluster.peers
+        await_problem(cluster, "no other host can be a standby")
+        expect_commits(bank, 1)
+        host.shut_down()
+        os.rename(host.pool + ".img", host.data + "/away")
+        host.start()
+        await_problem(cluster, "_pool.img is missing")
+        expect("a new pool, and starts", (os.path.exists(host.pool + ".img"), len(bank.writers)), (False, 1))
+        os.rename(host.data + "/away", host.pool + ".img")
+        expect("seconds of lost commits", bank.handover(2)[0], 0)
+
+
+def full_disks_are_reported():
+    """Without room for a pool, on the host or on the standby, the service goes on. Copies begin when there is room."""
+    with CopyCluster(2, disks={1: ("3G", "ext4"), 2: ("3G", "ext4")}) as cluster:
+        bank, (first, second) = start(cluster), cluster.peers
+        fill(first, 500)
+        fill(second, 500)
+        cluster.deploy(bank, data=COPIES)
+        await_problem(cluster, "not enough disk space: the pool needs")
+        expect_commits(bank, 1)
+        os.unlink(first.data + "/filler")
+        await_problem(cluster, "h2: not enough disk space: the pool needs")
+        expect("seconds of lost commits", bank.handover(2)[0], 0)
+        os.unlink(second.data + "/filler")
+        cluster.await_protected("db", "manual")
+
+        fill(second, 100)
+        copied = bank.writers[1].acks[-1][0]
+        cluster.await_pass("db")
+        sh("sh", "-c", 'for n in $(seq 22); do head -c 50M /dev/zero > "$0/fill$n"; sync "$0/fill$n"; sleep 0.1; done', cluster.files("db"))
+        await_problem(cluster, "cannot grow")
+        expect_commits(bank, 2)
+        first.lose_power()
+        await_problem(cluster, "kith volume promote")
+        os.unlink(second.data + "/filler")
+        cluster.run("volume", "promote", "db", "--force", "--wait")
+        bank.handover(3)
+        expect("the standby has kept its last complete copy", bank.writers[2].found >= copied, True)
+
+
+if __name__ == "__main__":
+    finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported))

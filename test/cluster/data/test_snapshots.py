@@ -1,0 +1,141 @@
+#!/usr/bin/python3
+"""Snapshots of a SQLite database and rollbacks with its data, on two hosts with real btrfs pools."""
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+from cluster import expect, finish, on, story, wait  # noqa: E402
+from copy_lab import CopyCluster, sh  # noqa: E402
+
+
+def snapshots(cluster, **wanted):
+    return [s for s in cluster.running()[0].ask("volume", "snapshots", "db") if wanted.items() <= s.items()]
+
+
+def next_writer(cluster, action):
+    """Returns the last commit of the writer before the action, and the one that the writer after it has found."""
+    number = len(cluster.db.writers) + 1
+    action()
+    new = cluster.db.await_writer(number)
+    expect("right sums", new.sound, True)
+    return cluster.db.writers[number - 2].acks[-1][0], new.found
+
+
+def update(cluster, version):
+    """Returns the commits that the new version starts with."""
+    return next_writer(cluster, lambda: cluster.deploy(cluster.db, env={"VERSION": version},
+                                                       data={"copies": 1, "every": "1s", "snapshots": 2}))[1]
+
+
+def a_rollback_without_a_snapshot_is_refused(cluster):
+    """The first version has no snapshot, and one that was removed is not replaced by an older one."""
+    cluster.db = cluster.bank("db")
+    cluster.deploy(cluster.db, data={"copies": 1, "every": "1s", "snapshots": 2})
+    cluster.db.await_writer(1)
+    expect("snapshots", snapshots(cluster), [])
+    update(cluster, "2")
+    update(cluster, "3")
+    newest = wait("two snapshots", lambda: snapshots(cluster, reason="update", state="ready")[1:], 60)[0]
+    cluster.run("volume", "snapshot", "db", "--remove", newest["id"])
+    said = cluster.refusal("rollback", "db", "--with-data")
+    expect(said, "no snapshot is left" in said, True)
+
+
+def a_rollback_brings_the_data_back(cluster):
+    """The former version starts on what it had written last, and a second rollback undoes the first."""
+    update(cluster, "4")
+    before = update(cluster, "5")
+    wait("only the newest two", lambda: len(snapshots(cluster)) == len(cluster.home("db").in_pool("*/saved/*")) == 2, 60)
+    last, found = next_writer(cluster, lambda: cluster.run("rollback", "db", "--with-data"))
+    expect("commits", found, before)
+    wait("the replaced data", lambda: snapshots(cluster, reason="restore", state="ready"), 60)
+    found = next_writer(cluster, lambda: cluster.run("rollback", "db", "--with-data"))[1]
+    expect("%d commits were replaced, and %d are back" % (last, found), found >= last, True)
+
+
+def a_snapshot_on_request_is_restored(cluster):
+    """The database runs while it is taken."""
+    writer = cluster.db.writers[-1]
+    since = writer.acks[-1][0]
+    [taken] = cluster.running()[0].ask("volume", "snapshot", "db")
+    until = writer.acks[-1][0] + 10
+    wait("more commits", lambda: writer.acks[-1][0] > until + 10, 60)
+    last, found = next_writer(cluster, lambda: cluster.run("volume", "restore", "db", taken["id"]))
+    expect("commit %d of %d to %d" % (found, since, last), since <= found < last, True)
+
+
+def a_failed_snapshot_is_reported(cluster):
+    """The new version starts without it, and a rollback with data is refused."""
+    [saved] = cluster.home("db").in_pool("*/saved")
+    sh("chattr", "+i", saved)
+    update(cluster, "6")
+    sh("chattr", "-i", saved)
+    wait("the failure", lambda: snapshots(cluster, reason="update", state="failed"), 60)
+    said = cluster.refusal("rollback", "db", "--with-data")
+    expect(said, "has failed" in said, True)
+
+
+def the_standby_follows_a_rollback(cluster):
+    """The service moves with the restored data, and the snapshots stay behind."""
+    update(cluster, "7")
+    next_writer(cluster, lambda: cluster.run("rollback", "db", "--with-data"))
+    standby = cluster.await_pass("db")["copies"][0]["host"]
+    last, found = next_writer(cluster, lambda: cluster.run("volume", "move", "db", standby))
+    expect("commit %d of %d" % (found, last), found >= last, True)
+    expect("available snapshots", snapshots(cluster, state="ready"), [])
+    said = cluster.refusal("volume", "restore", "db", snapshots(cluster, state="unavailable")[0]["id"])
+    expect(said, "is unavailable" in said, True)
+
+
+def snapshots_go_with_their_volume(cluster):
+    """No host keeps any."""
+    cluster.run("rm", "db", "--wait")
+    cluster.run("volume", "rm", "db")
+    wait("empty pools", lambda: not any(peer.in_pool("*/saved") for peer in cluster.peers), 60)
+
+
+def deploy_stack(cluster, name, *flags, copies=True, **options):
+    """A database with two tied volumes. Returns it, and what the command has returned."""
+    bank = cluster.bank("%s-%d" % (name, len(os.listdir(cluster.folder))))
+    service = {"image": cluster.image, "command": bank.service(cluster.image)["run"]["exec"], "network_mode": "host",
+               "volumes": ["rows:/data", "more:/tmp", "/usr:/usr:ro", bank.directory + ":/bank:ro"],
+               "x-kith": {"data": {"copies": 1}} if copies else {}}
+    path = os.path.join(cluster.folder, bank.name + ".yaml")
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump({"services": {"db": service}, "volumes": {"rows": {}, "more": {}}}, file)
+    return bank, cluster.run("deploy", "-f", path, "-p", name, "--detach", "--empty", *flags, **options)
+
+
+def a_stack_is_cloned(cluster):
+    """A clone in the pool and a plain one start on the data of a running database, and are never overwritten."""
+    production = deploy_stack(cluster, "production")[0]
+    writer = production.await_writer(1)
+    cluster.await_volume("production_rows", "in the pool", lambda v: v.get("failover"))
+    for name, copies in (("staging", True), ("plain", False)):
+        since = writer.acks[-1][0]
+        clone = deploy_stack(cluster, name, "--clone-from", "production", copies=copies)[0].await_writer(1)
+        expect("sums and commits of " + name, (clone.sound, clone.found >= since), (True, True))
+        expect("in the pool", os.path.islink(os.path.dirname(cluster.files(name + "_rows"))), copies)
+    cluster.await_pass("staging_more")
+    expect("writers of production", len(production.writers), 1)
+    expect("snapshots", cluster.running()[0].ask("volume", "snapshots", "production_rows"), [])
+    for name, source, reason in (("staging", "production", "never overwrites"), ("other", "plain", "no snapshots"),
+                                 ("production", "production", "clone of itself")):
+        said = deploy_stack(cluster, name, "--clone-from", source, check=False)[1].stderr
+        expect(said, reason in said, True)
+
+
+STEPS = (a_rollback_without_a_snapshot_is_refused, a_rollback_brings_the_data_back, a_snapshot_on_request_is_restored,
+         a_failed_snapshot_is_reported, the_standby_follows_a_rollback, snapshots_go_with_their_volume, a_stack_is_cloned)
+
+
+def main():
+    with CopyCluster(2) as cluster:
+        cluster.start()
+        cluster.wait_alive(60)
+        return story(*on(cluster, *STEPS))
+
+
+if __name__ == "__main__":
+    finish(main)

@@ -1,0 +1,61 @@
+#!/usr/bin/python3
+"""Deploys of versions that do not work, on a private network."""
+import os
+import re
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+from cluster import expect, finish, on, story, wait  # noqa: E402
+from networked import NetworkedCluster  # noqa: E402
+from test_stacks import Project, has  # noqa: E402
+
+SERVER = """services:
+  server: {image: "${IMAGES}:probe", entrypoint: [sh, -c, "${COMMAND}"], ports: ["8080:80"], %s}
+volumes: {rows: {}}
+"""
+
+
+def deploy_wrong_command(cluster, keys, command):
+    """Returns whether the first process has been serving all the time."""
+    project = Project(cluster, "shop", SERVER % keys, COMMAND="exec httpd -f -h /srv")
+    project.kith("deploy")
+    before = [i["pid"] for i in project.running("server")]
+    project.set(COMMAND=command)
+    said = project.kith("deploy", status=1)
+    has(said, "rolled back", "| the-cause")
+    expect("a restart of the failed version", "starts again" in said[said.rindex("rolled back"):], False)
+    wait("the old version", lambda: cluster.get(cluster.outside, cluster.address(1), 8080, "/ok", seconds=1) == "ok", 60)
+    has(cluster.peers[0].kith("logs", re.search(r"kith logs (\w+)", said)[1]), "the-cause")
+    same = before == [i["pid"] for i in project.running("server")]
+    project.kith("down", "--volumes")
+    return same
+
+
+def a_crash_loop_is_rolled_back(cluster):
+    """The deploy fails with the new version's output, and the version that had stopped for the volume runs again."""
+    expect("the same process", deploy_wrong_command(cluster, "restart: unless-stopped, volumes: [rows:/rows]", "echo the-cause; exit 3"),
+           False)
+
+
+def a_crash_loop_does_not_replace_a_server(cluster):
+    """The failed instance is removed at once, and its output can still be read."""
+    expect("the same process", deploy_wrong_command(cluster, "restart: unless-stopped", "echo the-cause; exit 3"), True)
+
+
+def an_exit_does_not_replace_a_server(cluster):
+    """The old version keeps serving, whatever the new one's exit status is."""
+    for status in (3, 0):
+        expect("the same process", deploy_wrong_command(cluster, "restart: 'no'", "echo the-cause; exit %d" % status), True)
+
+
+def main():
+    with NetworkedCluster(1) as cluster:
+        cluster.probe_image()
+        cluster.start()
+        cluster.wait_alive(60)
+        return story(*on(cluster, an_exit_does_not_replace_a_server, a_crash_loop_is_rolled_back,
+                         a_crash_loop_does_not_replace_a_server))
+
+
+if __name__ == "__main__":
+    finish(main)
