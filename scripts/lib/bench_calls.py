@@ -9,7 +9,7 @@ from typing import Any
 
 from bench_rows import Rows
 from cluster import ROOT, Cluster, Peer, wait
-from nats import with_program
+from drivers.nats import with_program
 
 TIMES = 300
 SUBJECT = "bench.echo"

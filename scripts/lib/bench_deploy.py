@@ -12,7 +12,7 @@ from bench_first_deploy import first_deploy
 from bench_rows import Rows
 from building import Relay, Workstation, store_bytes
 from cluster import Failed, wait
-from docker_engine import DockerEngine
+from drivers.docker_engine import DockerEngine
 from networked import NetworkedCluster, inside
 
 ROUNDS = 5

@@ -9,9 +9,9 @@ import time
 from bench_rows import Rows
 from cluster import ROOT, expect, wait
 from debian_hosts import DebianHosts, run
+from drivers.pebble import Pebble
 from images import Registry
 from networked import inside, socket_in
-from pebble import Pebble
 
 SECONDS_MAX = 30
 NAME = "notes.example"

@@ -13,7 +13,7 @@ import images
 import procfs
 from bench_rows import Rows
 from cluster import wait
-from docker_engine import DockerEngine
+from drivers.docker_engine import DockerEngine
 from networked import NetworkedCluster
 
 PARTS = ("lines", "scrape", "step")

@@ -13,9 +13,9 @@ from collections.abc import Iterator
 from bench_rows import Rows
 from bench_calls import calls, start
 from cluster import ROOT, Cluster, Failed, Peer, wait
+from drivers.nats import Nats, Refused, is_acknowledgement, server_program
 from fetch import fetched, for_services
 from foreign import Foreign
-from nats import Nats, Refused, is_acknowledgement, server_program
 
 PARTS = ("rate", "dead", "calls", "stop", "cache")
 MESSAGES, IN_FLIGHT, LETTERS = 640, 64, 5000

@@ -8,7 +8,7 @@ import time
 
 from bench_rows import Rows
 from cluster import Cluster, Failed, wait
-from prometheus import Prometheus
+from drivers.prometheus import Prometheus
 from scrape import check_with_promtool, metrics_text
 
 INSTANCES_PER_SERVICE = 10

@@ -12,7 +12,7 @@ import images
 import procfs
 from bench_rows import Rows
 from cluster import Failed, wait
-from docker_engine import DockerEngine
+from drivers.docker_engine import DockerEngine
 from networked import NetworkedCluster, socket_in
 
 ROUNDS = 5

@@ -6,7 +6,7 @@ import urllib.request
 from typing import Any
 from urllib.parse import urlsplit
 
-from browser import Browser
+from drivers.browser import Browser
 from websocket import TEXT, WebSocket
 
 CATEGORIES = ["disabled-by-default-devtools.timeline"]

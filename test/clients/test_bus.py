@@ -15,8 +15,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from addresses import loopback_net  # noqa: E402
 from bench_messages import cached, start_redis  # noqa: E402
 from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from drivers.nats import Nats, with_program  # noqa: E402
 from fetch import fetched, from_npm  # noqa: E402
-from nats import Nats, with_program  # noqa: E402
 
 NET = loopback_net()
 PLAIN_NET = loopback_net()

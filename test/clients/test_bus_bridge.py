@@ -13,8 +13,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from bridged import Side, free_path  # noqa: E402
 from cluster import Failed, expect, finish, on, story, wait  # noqa: E402
+from drivers.nats import Nats, with_program  # noqa: E402
 from hosts import Namespaces  # noqa: E402
-from nats import Nats, with_program  # noqa: E402
 
 NET = "10.87.21"
 CUT_S = 12

@@ -13,7 +13,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
-from nats import Nats, with_program  # noqa: E402
+from drivers.nats import Nats, with_program  # noqa: E402
 
 NET = loopback_net()
 

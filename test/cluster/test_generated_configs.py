@@ -17,8 +17,8 @@ import tomllib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import ROOT, Failed, expect, finish, on, story, wait  # noqa: E402
+from drivers.nats import server_program  # noqa: E402
 from hosts import Namespaces  # noqa: E402
-from nats import server_program  # noqa: E402
 from proxied import ProxiedCluster, debian_haproxy, newest_haproxy, request  # noqa: E402
 
 FILES, SEED = 2000, int(os.environ.get("KITH_SEED", "1"))

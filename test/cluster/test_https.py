@@ -11,8 +11,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from api_client import kith_as  # noqa: E402
 from cluster import expect, finish, on, story, wait  # noqa: E402
+from drivers.pebble import PROVIDER_PORT, HttpsLab  # noqa: E402
 from networked import inside  # noqa: E402
-from pebble import PROVIDER_PORT, HttpsLab  # noqa: E402
 from scrape import samples, series  # noqa: E402
 
 CHALLENGE = "/.well-known/acme-challenge/" + "t" * 32

@@ -9,8 +9,8 @@ import yaml
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import ROOT, Failed, expect, finish, story, wait  # noqa: E402
+from drivers.kubernetes import Kubernetes  # noqa: E402
 from fetch import from_conda  # noqa: E402
-from kubernetes import Kubernetes  # noqa: E402
 
 FILE = os.path.join(ROOT, "deploy/kubernetes/kith.yaml")
 BUILD = os.path.abspath(os.environ.get("KITH_BUILD", os.path.join(ROOT, "build")))

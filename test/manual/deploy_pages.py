@@ -2,8 +2,8 @@
 import pathlib
 
 from cluster import expect
+from drivers.pebble import PROVIDER_PORT
 from page import scenario
-from pebble import PROVIDER_PORT
 from projects import DATABASE, PROCESS, WEB, deploy, enter, expect_rows, lose, write_rows
 
 DOCKER = '#!/bin/sh\ncase "$1 $2" in "volume ls") echo shop_db;; "volume inspect") echo "local 0 /root/pgdata";; esac\n'

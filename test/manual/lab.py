@@ -12,9 +12,9 @@ import tempfile
 import images
 from cluster import ROOT, Failed, wait
 from debian_hosts import DebianHosts, run
+from drivers.pebble import Pebble
 from fetch import fetched
 from networked import inside
-from pebble import Pebble
 
 TOOLS = "python3,curl,bind9-dnsutils,knot-dnsutils,pwgen,gcc,libc6-dev,pkgconf,buildah,procps,iproute2,openssl"
 PACKAGES = "/srv/kith-packages"

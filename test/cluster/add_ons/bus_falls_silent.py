@@ -19,9 +19,9 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from bridged import Side, free_path  # noqa: E402
 from bus_under_force import GAP_S, begin, connect, instances, kith, monitor_of, nothing_is_lost, whole_again, written  # noqa: E402
 from cluster import expect, finish, on, story, wait  # noqa: E402
+from drivers.nats import Refused, is_acknowledgement  # noqa: E402
 from fetch import fetched  # noqa: E402
 from hosts import Namespaces  # noqa: E402
-from nats import Refused, is_acknowledgement  # noqa: E402
 
 NET = "10.87.27"
 PATIENT_S = 60

@@ -21,7 +21,7 @@ import urllib.request
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
-from nats import Nats, Refused, is_acknowledgement, monitor_url, server_program, with_program  # noqa: E402
+from drivers.nats import Nats, Refused, is_acknowledgement, monitor_url, server_program, with_program  # noqa: E402
 
 NET = loopback_net()
 KILLS = int(os.environ.get("KITH_KILLS", "30"))

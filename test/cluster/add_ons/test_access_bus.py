@@ -9,8 +9,8 @@ from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from drivers.nats import Nats, Refused  # noqa: E402
 from fetch import fetched, for_services  # noqa: E402
-from nats import Nats, Refused  # noqa: E402
 from web import PORT  # noqa: E402
 
 # As Kith would write it, ten seconds later.

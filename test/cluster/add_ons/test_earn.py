@@ -226,7 +226,7 @@ def a_thousand_snapshots_are_kept(cluster):
 
 def the_page(cluster):
     """The dashboard shows it, on wide screens and on phones."""
-    from browser import Browser
+    from drivers.browser import Browser
     with Browser() as b:
         for width in (1440, 390):
             b.look(width)

@@ -7,8 +7,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from drivers.nats import with_program  # noqa: E402
 from fetch import fetched  # noqa: E402
-from nats import with_program  # noqa: E402
 from proxied import request  # noqa: E402
 
 NUMBERS = "123456789.12, 1798271590.081953, 0.1234567890123456789012, 18446744073709551615, -9223372036854775809, 1e400, 1e-400"

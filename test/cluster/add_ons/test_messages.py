@@ -13,8 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from drivers.nats import Nats, Refused, with_program  # noqa: E402
 from fetch import fetched  # noqa: E402
-from nats import Nats, Refused, with_program  # noqa: E402
 from scrape import samples, series  # noqa: E402
 from web import get  # noqa: E402
 

@@ -8,9 +8,9 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from backup_lab import Backups  # noqa: E402
-from browser import Browser  # noqa: E402
 from cluster import Failed, expect, finish, story, wait  # noqa: E402
 from copy_lab import CopyCluster  # noqa: E402
+from drivers.browser import Browser  # noqa: E402
 from web import url  # noqa: E402
 
 # The built-in rules, without their minute.

@@ -9,8 +9,8 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from cluster import expect, finish, on, story, wait  # noqa: E402
+from drivers.pebble import HttpsLab  # noqa: E402
 from ingress_lab import Repeated  # noqa: E402
-from pebble import HttpsLab  # noqa: E402
 
 LIFETIME_S = 300
 PERIOD_S = LIFETIME_S * 2 / 3

@@ -14,8 +14,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import procfs  # noqa: E402
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Peer, expect, finish, on, story, wait  # noqa: E402
-from log_receivers import Journald, Rsyslog  # noqa: E402
-from otlp_receiver import Receiver  # noqa: E402
+from drivers.log_receivers import Journald, Rsyslog  # noqa: E402
+from drivers.otlp_receiver import Receiver  # noqa: E402
 
 NET = loopback_net()
 OUTAGE_S = 60

@@ -8,7 +8,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
-from otlp_receiver import Receiver  # noqa: E402
+from drivers.otlp_receiver import Receiver  # noqa: E402
 from scrape import samples, series  # noqa: E402
 
 NET = loopback_net()

@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from cluster import ROOT, Cluster, expect, finish, on, story, wait  # noqa: E402
-from prometheus import Prometheus  # noqa: E402
+from drivers.prometheus import Prometheus  # noqa: E402
 from scrape import check_with_promtool, metrics_text  # noqa: E402
 
 SERVICES = """

@@ -8,10 +8,10 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../../scripts/lib"))
 from cluster import expect, finish, on, story, wait  # noqa: E402
+from drivers.otlp_receiver import Receiver, definitions  # noqa: E402
 from fetch import from_npm  # noqa: E402
 from foreign import program  # noqa: E402
 from hosts import Namespaces  # noqa: E402
-from otlp_receiver import Receiver, definitions  # noqa: E402
 from proxied import ProxiedCluster, request  # noqa: E402
 from scrape import check_with_promtool, metrics_text, samples, series  # noqa: E402
 

@@ -13,8 +13,8 @@ import time
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
-from browser import Browser  # noqa: E402
 from cluster import Cluster, Failed, finish, story  # noqa: E402
+from drivers.browser import Browser  # noqa: E402
 from frames import Frames  # noqa: E402
 from procfs import cpu_seconds, memory_mib  # noqa: E402
 from web import url  # noqa: E402

@@ -11,8 +11,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from browser import Browser, eventually  # noqa: E402
 from cluster import Cluster, Failed, expect, finish, story, wait  # noqa: E402
+from drivers.browser import Browser, eventually  # noqa: E402
 from fetch import from_npm  # noqa: E402
 from test_access import ask, owner, write  # noqa: E402
 

@@ -13,8 +13,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from addresses import loopback_net  # noqa: E402
 from api_client import kith_as, owner_token, request  # noqa: E402
 from cluster import Cluster, Peer, Skipped, expect, finish, on, story, wait  # noqa: E402
+from drivers.nats import monitor_url, server_program  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
-from nats import monitor_url, server_program  # noqa: E402
 
 NET = loopback_net()
 CAN_MOUNT = subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode == 0

@@ -19,7 +19,7 @@ from unittest import mock
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 import images  # noqa: E402
 from cluster import Skipped, expect, finish, on, story, wait  # noqa: E402
-from nats import server_program  # noqa: E402
+from drivers.nats import server_program  # noqa: E402
 from separate_hosts import SeparateHosts  # noqa: E402
 
 FIRST_OWN_ID = 0x78000000

@@ -11,8 +11,8 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import leave_machine_network  # noqa: E402
 from api_client import kith_as, owner_token  # noqa: E402
-from browser import Browser  # noqa: E402
 from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from drivers.browser import Browser  # noqa: E402
 from web import url  # noqa: E402
 
 SEED = int(os.environ.get("KITH_SEED", "1"))

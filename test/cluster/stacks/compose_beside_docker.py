@@ -24,7 +24,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "scripts/lib"))
 import images  # noqa: E402
 from cluster import Failed, Skipped, expect, finish, story, wait  # noqa: E402
-from docker_engine import DockerEngine  # noqa: E402
+from drivers.docker_engine import DockerEngine  # noqa: E402
 from fetch import fetched  # noqa: E402
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
 from separate_hosts import CLONE_NEWNS  # noqa: E402

@@ -9,7 +9,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import images  # noqa: E402
 from building import Workstation  # noqa: E402
 from cluster import Cluster, Skipped, expect, finish, on, story  # noqa: E402
-from docker_engine import DockerEngine  # noqa: E402
+from drivers.docker_engine import DockerEngine  # noqa: E402
 from test_push import DOCKERFILE, compose, has, runs  # noqa: E402
 
 
