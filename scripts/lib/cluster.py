@@ -15,6 +15,7 @@ import tempfile
 import threading
 import time
 
+import procfs
 from addresses import loopback_net
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -312,7 +313,8 @@ class Cluster:
     def stop_hard(self):
         """Ends whatever still runs, without asking it."""
         for peer in self.peers:
-            peer.kill_host()
+            # A service's main process dies with kith-run, but its children would outlive the test.
+            peer.kill_host(procfs.descendants(peer.runners()))
 
 
 def on(cluster, *steps):

@@ -20,6 +20,24 @@ def memory_mib(pid, field):
         return sum(int(line.split()[1]) for line in f if line.startswith(field + ":")) / 1024
 
 
+def descendants(pids: list[int]) -> list[int]:
+    """The children of these processes, their children, and so on."""
+    children: dict[int, list[int]] = {}
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        try:
+            with open("/proc/%s/stat" % pid, "rb") as f:
+                parent = int(f.read().rpartition(b")")[2].split()[1])
+        except (OSError, IndexError):
+            continue  # the process has exited
+        children.setdefault(parent, []).append(int(pid))
+    found, waiting = [], list(pids)
+    while waiting:
+        below = children.pop(waiting.pop(), [])
+        found += below
+        waiting += below
+    return found
+
+
 def sent_bytes(pid):
     """Bytes sent by all interfaces but loopback of the process's network namespace, headers included."""
     total = 0

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""The test harness itself: the scheduler of scripts/test, its selection of tests, and the loopback addresses."""
+"""The test harness itself: the scheduler of scripts/test, its selection of tests, loopback addresses and teardown."""
 import os
 import pathlib
 import random
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -10,6 +11,7 @@ from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import addresses  # noqa: E402
+import cluster  # noqa: E402
 import scheduler  # noqa: E402
 import suites  # noqa: E402
 import testplan  # noqa: E402
@@ -146,6 +148,16 @@ class Addresses(unittest.TestCase):
         with mock.patch("addresses.BYTES", [98, 99]), mock.patch("addresses.ATTEMPTS", 1000):
             self.assertEqual(len({addresses.loopback_net() for _ in range(4)}), 4)
             self.assertRaisesRegex(OSError, "no free", addresses.loopback_net)
+
+
+class Teardown(unittest.TestCase):
+    def test_the_children_of_a_service_end_with_the_cluster(self):
+        with cluster.Cluster(1, secure=False) as lab:
+            # Stands in for kith-run. The pipe stays open while any of its descendants runs.
+            argv = ["kith-run", "-c", "(sleep 60 & echo started; wait) & wait", os.path.join(lab.peers[0].data, "run")]
+            runner = subprocess.Popen(argv, executable="/bin/sh", stdout=subprocess.PIPE)
+            self.assertEqual(runner.stdout.readline(), b"started\n")
+        self.assertEqual(runner.communicate(timeout=30)[0], b"")
 
 
 if __name__ == "__main__":
