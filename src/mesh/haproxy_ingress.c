@@ -272,7 +272,8 @@ static void write_way(struct buf *out, const struct mesh_service *s, struct byte
     struct buf prefix = {0};
 
     buf_printf(out,
-               "  use_backend .to." BYTES_FMT " if { var(txn.name) -i -m str -- " BYTES_FMT " }",
+               "  use_backend " HAPROXY_INGRESS_BACKEND BYTES_FMT
+               " if { var(txn.name) -i -m str -- " BYTES_FMT " }",
                BYTES_ARG(s->name), BYTES_ARG(name));
     if (path.len) { /* /shop and what is below it, not /shops */
         buf_printf(&prefix, BYTES_FMT "/", BYTES_ARG(path));
@@ -288,8 +289,8 @@ static void write_way(struct buf *out, const struct mesh_service *s, struct byte
 static void write_backend(struct buf *out, const struct mesh_service *s)
 {
     buf_printf(out,
-               "backend .to." BYTES_FMT "\n  mode http\n  http-reuse %s\n  server here " BYTES_FMT
-               "%s\n",
+               "backend " HAPROXY_INGRESS_BACKEND BYTES_FMT
+               "\n  mode http\n  http-reuse %s\n  server here " BYTES_FMT "%s\n",
                BYTES_ARG(s->name), s->spec.http2 ? "safe" : "always", BYTES_ARG(outside(s)->value),
                s->spec.http2 ? " proto h2" : "");
 }

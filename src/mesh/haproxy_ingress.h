@@ -10,6 +10,8 @@
 
 #define HAPROXY_HEALTH_PATH "/.well-known/kith/health"
 #define HAPROXY_HEALTH_S    30 /* outlasts a restart of kithd */
+/* A service's ingress backend is this prefix and its name. No service name starts with a dot. */
+#define HAPROXY_INGRESS_BACKEND ".to."
 
 struct haproxy_entry {
     const char *const *addresses; /* ADDR:PORT, or https://ADDR:PORT */

@@ -1,12 +1,12 @@
 #include "mesh/requests.h"
 
 #include "base/ascii.h"
+#include "mesh/haproxy_ingress.h"
 
 #include <string.h>
 
-#define SERVER_ERRORS   500u
-#define US_PER_MS       1000u
-#define INGRESS_BACKEND ".to."
+#define SERVER_ERRORS 500u
+#define US_PER_MS     1000u
 
 static struct bytes next_part(struct bytes *rest, char separator)
 {
@@ -67,7 +67,7 @@ static enum request_origin origin_of(struct bytes caller)
 /* A line of the ingress, whose backend is `by`: see haproxy_ingress.c. */
 static int read_unanswered(struct request *ret, struct bytes by, struct bytes code)
 {
-    size_t skip = strlen(INGRESS_BACKEND);
+    size_t skip = strlen(HAPROXY_INGRESS_BACKEND);
 
     if (!bytes_starts(ret->state, bytes_str("S")) || !read_number(code, &ret->status))
         return REQUEST_BAD; /* the client gave up, which the service's frontend logs */
@@ -88,7 +88,7 @@ int request_read(struct request *ret, struct bytes line)
     uint32_t status = 0, queued_ms = 0;
 
     *ret = (struct request){.state = state, .origin = origin_of(caller)};
-    if (bytes_starts(by, bytes_str(INGRESS_BACKEND)))
+    if (bytes_starts(by, bytes_str(HAPROXY_INGRESS_BACKEND)))
         return read_unanswered(ret, by, code);
     if (line.len && line.data[0] != '-')
         ret->span = line;

@@ -9,12 +9,13 @@
  * surge (gossip_surge()) pulls also have a budget, which is enough for what is lost and too small for a backlog.
  */
 #include "base/token_bucket.h"
+#include "gossip/broadcast/broadcast.h"
 #include "gossip/overlay/neighbours.h"
 
 #define MISSING_MAX         256
 #define MISSING_LAG_MAX     (2 * KITH_SEC)
-#define MISSING_AGE_MAX     (20 * KITH_SEC) /* neighbours keep a broadcast no longer */
-#define MISSING_SURGE_PULLS 5               /* a second */
+#define MISSING_AGE_MAX     BROADCAST_KEEP_US /* after that, no neighbour can answer a pull */
+#define MISSING_SURGE_PULLS 5                 /* a second */
 #define MISSING_SURGE_BURST 32
 
 struct missing_cast {
