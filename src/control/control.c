@@ -489,6 +489,12 @@ void control_surge(struct control *c, kith_time until_us)
     c->place.surge_until_us = until_us;
 }
 
+void control_caught_up(struct control *c)
+{
+    if (!c->context.caught_up)
+        c->context.caught_up = c->context.dirty = true;
+}
+
 void control_tell(struct control *c, struct turn *t)
 {
     if (relayed_begin(&c->endpoints, &c->context))

@@ -68,6 +68,8 @@ void control_network(struct control *c, struct turn *t, const struct event *e);
 void control_lookup_failed(struct control *c, const struct turn *t);
 /* Until then, other hosts' reports about their instances may be late because of their number. */
 void control_surge(struct control *c, kith_time until_us);
+/* This host has received the rows that it missed while its daemon was down. Further calls do nothing. */
+void control_caught_up(struct control *c);
 /* Decides, once all rows that changed in this step are told; writes more rows. src/peer calls
  * control_changed() and this in turn until nothing changes any more. True: there may be more changes.
  * (Where it is not called, control_deadline() is due at once and control_time() does the same.) */

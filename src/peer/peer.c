@@ -344,7 +344,7 @@ static void pass_time(struct peer *p, struct turn *t)
 {
     gossip_time(p->gossip, t);
     sync_time(p->sync, t);
-    restore_time(p->restore, t, sync_counts(p->sync)->finished > 0);
+    restore_time(p->restore, t, sync_has_caught_up(p->sync));
     control_time(p->control, t);
     state_time(p->state);
 }
@@ -630,6 +630,8 @@ static bool live(struct peer *p, struct turn *t, const struct event *event, stru
 
     follow_surge(p, t);
     dispatch(p, t, event, ret);
+    if (sync_has_caught_up(p->sync))
+        control_caught_up(p->control);
     settle(p, t);
     if (gossip_starts_empty(p->gossip, &stamp)) {
         back_up_first(p, t);

@@ -24,6 +24,11 @@ const struct sync_counts *sync_counts(const struct sync *s)
     return &s->counts;
 }
 
+bool sync_has_caught_up(const struct sync *s)
+{
+    return s->caught_up;
+}
+
 /* ---- one session ---- */
 
 static void task_free(struct sync_task *task)
@@ -108,6 +113,7 @@ static void session_go_on(struct sync *s, struct turn *t, struct sync_session *s
     }
     if (under_way == 0) {
         s->counts.finished++;
+        s->caught_up = s->caught_up || !session->declined;
         session_end(s, session);
     }
 }

@@ -15,8 +15,8 @@
  *   joining peer. It resumes after an interruption, since the rows that have arrived no longer differ;
  * - a node that is empty there: send it, a frame at a time.
  *
- * If two peers start comparing with each other concurrently, the one with fewer rows continues, and the other gets the
- * response that nothing differs. A peer that gets a request from one with far more rows becomes the requester instead.
+ * If two peers start comparing with each other concurrently, the one with fewer rows continues, and declines the
+ * other's request. A peer that gets a request from one with far more rows becomes the requester instead.
  *
  * Limits: SYNC_FRAME_BYTES of records in a frame (a larger record is sent alone), SYNC_CREDIT requests in flight in a
  * session, and SYNC_SESSIONS sessions, one for each other peer. An unanswered request is sent SYNC_TRIES times in
@@ -55,6 +55,9 @@ bool sync_receive(struct sync *s, struct turn *t,
 void sync_rarely(struct sync *s, bool rarely);
 void sync_time(struct sync *s, struct turn *t);
 kith_time sync_deadline(const struct sync *s);
+/* Whether this peer has completed a comparison since its start, and so has all rows that another peer had. A request
+ * that was declined does not count, except with earlier releases, which do not say so. */
+bool sync_has_caught_up(const struct sync *s);
 
 /* For `kith info` and tests. */
 struct sync_counts {

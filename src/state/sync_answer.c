@@ -132,9 +132,9 @@ static bool answer_compare(struct sync *s, struct turn *t, const struct incoming
         return false;
     struct sync_split *splits = arena_array(mem, question.nodes_n, sizeof(*splits));
     struct sync_leaf *leaves = arena_array(mem, question.nodes_n, sizeof(*leaves));
-    struct sync_diff diff = {.splits = splits, .leaves = leaves};
-    bool ours = is_for_us_to_ask(s, t, in, &question); /* then nothing is said to differ */
-    for (uint32_t i = 0; i < question.nodes_n && !ours; i++) {
+    struct sync_diff diff = {
+        .splits = splits, .leaves = leaves, .declined = is_for_us_to_ask(s, t, in, &question)};
+    for (uint32_t i = 0; i < question.nodes_n && !diff.declined; i++) {
         const struct sync_node *node = &question.nodes[i];
 
         if (!digest_is_node(node->depth, node->prefix))

@@ -282,6 +282,8 @@ static bool hear_diff(struct turn *t, struct sync_session *session, struct sync_
     struct wire_error err;
     bool ok = sync_diff_decode(&diff, payload, mem, &err) == 0;
 
+    if (ok && diff.declined)
+        session->declined = true;
     for (uint32_t i = 0; ok && i < diff.splits_n; i++)
         ok = was_asked(task, diff.splits[i].depth, diff.splits[i].prefix) &&
              hear_split(t, session, &compare, &diff.splits[i]);

@@ -45,6 +45,7 @@ struct sync_question {
 
 struct sync_session {
     bool open;
+    bool declined;
     char uri[SYNC_URI_MAX];
     size_t uri_len;
     struct sync_task *tasks; /* the last is next */
@@ -58,6 +59,7 @@ struct sync {
     size_t open;       /* sessions that are */
     kith_time next_us; /* regular comparison; 0: not set yet */
     bool rarely;
+    bool caught_up;
     uint64_t digest;  /* when a regular comparison was due last */
     uint32_t put_off; /* so often, since rows were changing */
     struct sync_counts counts;

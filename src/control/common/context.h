@@ -48,6 +48,7 @@ struct context {
     kith_time started_us;
     int64_t started_ms; /* wall clock */
     bool awake;         /* since the start there was an event that found time passed */
+    bool caught_up;     /* see control_caught_up() */
     bool leaving;
     kith_time leaving_us; /* since then */
     bool halting;         /* the cluster is to stop: the halt row is younger than this start */

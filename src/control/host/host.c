@@ -188,6 +188,21 @@ static void forget_wait(const struct context *c, const struct turn *t, struct lo
     i->retry_us = t->now_us;
 }
 
+static bool awaits_cluster_state(struct context *c, struct turn *t, struct local *i,
+                                 kith_time *at_us)
+{
+    const struct members *members = c->catalog.members;
+    kith_time until_us = c->started_us + HOST_CATCH_UP;
+
+    if (c->caught_up || t->now_us >= until_us || !i->known_at_start || !hold_ties(i->spec) ||
+        members_alive(members) + members_dead(members) <= 1)
+        return false;
+    *at_us = kith_time_min(*at_us, until_us);
+    local_say(i, "waits until another host confirms that its data is still current");
+    local_write(c, t, i);
+    return true;
+}
+
 static void try_start(struct place *place, struct locals *locals, struct context *c, struct turn *t,
                       struct local *i, kith_time *at_us)
 {
@@ -209,6 +224,8 @@ static void try_start(struct place *place, struct locals *locals, struct context
     }
     if (!i->spec || mounting_awaits(locals, c, t, i) || !host_needs_are_there(c, t, i, at_us) ||
         mesh_use_awaits(c, t, i, at_us))
+        return;
+    if (awaits_cluster_state(c, t, i, at_us))
         return;
     if (unsealing_awaits(c, t, i) || refuse_beside(locals, c, t, i))
         return;

@@ -8,14 +8,16 @@
  * yields (yield.h). When its service is stopped or removed, or the cluster halts, it stops in dependency order
  * (host_order.h). When the host leaves, other hosts take over first where they can. At start the host adopts the
  * instances that still run (adopt.h). It restarts the missing ones after HOST_HOLD, which gives other hosts time to
- * report that they have moved.
+ * report that they have moved. One with persistent data may have been replaced, and would accept writes that nobody
+ * reads again. It also waits until the host has caught up, but at most HOST_CATCH_UP, since the host may be isolated.
  */
 #include "control/common/context.h"
 
 struct locals;
 struct place;
 
-#define HOST_HOLD (1500 * KITH_MS)
+#define HOST_HOLD     (1500 * KITH_MS)
+#define HOST_CATCH_UP (10 * KITH_SEC)
 #define HOST_HANDOVER                                                                              \
     (30 * KITH_SEC) /* whoever leaves waits so long for others to take over what runs here */
 #define HOST_RETAIN                                                                                \

@@ -102,6 +102,13 @@ static bool lacks(const struct node *n, size_t place)
     return false;
 }
 
+static void catch_up(struct node *n, uint64_t unused)
+{
+    (void)unused;
+    if (n->up)
+        control_caught_up(n->control);
+}
+
 static void repair(struct node *to, const struct node *from)
 {
     size_t *missed = (size_t *)(void *)to->missed.data, left = 0;
@@ -113,6 +120,8 @@ static void repair(struct node *to, const struct node *from)
             push(to, from->index, missed[k]);
     }
     to->missed.len = left * sizeof(*missed);
+    if (!to->control->context.caught_up)
+        world_timer(to, LATENCY, catch_up, 0); /* after those rows */
 }
 
 void world_repair(struct world *w)

@@ -142,6 +142,8 @@ static void boot(struct node *n)
     world_send(n); /* others hear that it is there before they hear what it has */
     t = world_begin(n);
     control_start(n->control, &t, &start);
+    if (!n->world->repairs)
+        control_caught_up(n->control);
     world_finish(n, &t);
     arena_deinit(&mem);
 }

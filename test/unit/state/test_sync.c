@@ -108,6 +108,25 @@ static void one_that_is_nearly_empty_asks_when_it_is_asked(void **unused)
     pipes_deinit(&p);
 }
 
+static void a_peer_has_caught_up_only_when_it_has_the_rows(void **unused)
+{
+    (void)unused;
+    struct pipes p;
+
+    pipes_init(&p, 2, 20);
+    fill(peer(&p, 1), 0, 5000);
+    fill(peer(&p, 2), 10000, 3000);
+    ask_peer(&p, 1, 2); /* declined, because the other has fewer rows */
+    ask_peer(&p, 2, 1);
+    for (int step = 0; step < 10000 && !sync_has_caught_up(p.peers[0].sync); step++) {
+        run_for(&p, KITH_MS);
+        for (size_t k = 0; k < 2; k++)
+            assert_true(!sync_has_caught_up(p.peers[k].sync) || all_equal(&p));
+    }
+    assert_true(sync_has_caught_up(p.peers[0].sync) && sync_has_caught_up(p.peers[1].sync));
+    pipes_deinit(&p);
+}
+
 static void few_differences_among_many_rows_cost_little(void **unused)
 {
     (void)unused;
@@ -571,6 +590,7 @@ int main(void)
         cmocka_unit_test(an_empty_peer_that_is_asked_is_filled_too),
         cmocka_unit_test(two_that_ask_each_other_carry_each_row_once),
         cmocka_unit_test(one_that_is_nearly_empty_asks_when_it_is_asked),
+        cmocka_unit_test(a_peer_has_caught_up_only_when_it_has_the_rows),
         cmocka_unit_test(few_differences_among_many_rows_cost_little),
         cmocka_unit_test(tombstones_travel_and_stale_rows_do_not_come_back),
         cmocka_unit_test(regular_comparisons_repair_by_themselves),

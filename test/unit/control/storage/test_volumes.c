@@ -1,4 +1,5 @@
 #include "base/rng.h"
+#include "control/host/host.h"
 #include "control/storage/stored_rows.h"
 #include "control/storage/volume_move.h"
 #include "volume_disks.h"
@@ -228,6 +229,68 @@ static void test_services_wait_for_a_lost_home_until_told_otherwise(void **state
     finish(w);
 }
 
+static void test_a_returning_home_does_not_start_on_replaced_volumes(void **state)
+{
+    (void)state;
+    unsigned home;
+    struct world *w = with_group(&home);
+    unsigned other = (home + 1) % HOSTS;
+
+    w->repairs = true;
+    world_power_off(w, home);
+    world_pass(w, KITH_MIN);
+    assert_true(change(w, other, VOLUME_ACTION_REPLACE, "aa", w->nodes[other].name));
+    world_until(w, runs_on(w, other), 30 * KITH_SEC);
+    size_t before = world_log_end(w);
+
+    world_restart(w, home);
+    world_pass(w, HOST_CATCH_UP - KITH_SEC);
+    world_repair(w);
+    world_pass(w, KITH_MIN);
+    assert_int_equal(
+        world_logged(w, arena_printf(&w->kept, "start db 0@%s", w->nodes[home].name), before), 0);
+    assert_true(runs_on(w, other));
+    finish(w);
+}
+
+/* How long its database takes to start after a reboot. `repair_us`: when the missed rows arrive. */
+static kith_time start_after_reboot(unsigned hosts, kith_time repair_us)
+{
+    struct world *w = world_new(hosts);
+    struct service_spec spec = mounting(w, "db", 1, "b");
+
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_running(w, "db"), 20 * KITH_SEC);
+    world_pass(w, 15 * KITH_SEC);
+    unsigned home = world_host_of(w, "db");
+
+    w->repairs = true;
+    world_power_off(w, home);
+    world_restart(w, home);
+    kith_time rebooted_us = w->now_us;
+
+    if (repair_us != KITH_NEVER) {
+        world_pass(w, repair_us);
+        world_repair(w);
+    }
+    world_until(w, world_running(w, "db"), KITH_MIN);
+    kith_time took_us = w->now_us - rebooted_us;
+
+    world_free(w);
+    return took_us;
+}
+
+static void test_a_rebooted_home_waits_only_as_long_as_needed(void **state)
+{
+    (void)state;
+    kith_time slack_us = 100 * KITH_MS, late_us = 4 * KITH_SEC;
+
+    assert_in_range(start_after_reboot(HOSTS, KITH_MS), HOST_HOLD, HOST_HOLD + slack_us);
+    assert_in_range(start_after_reboot(HOSTS, late_us), late_us, late_us + slack_us);
+    assert_in_range(start_after_reboot(HOSTS, KITH_NEVER), HOST_CATCH_UP, HOST_CATCH_UP + slack_us);
+    assert_in_range(start_after_reboot(1, KITH_NEVER), HOST_HOLD, HOST_HOLD + slack_us);
+}
+
 static void test_a_new_replica_waits_for_a_lost_home(void **state)
 {
     (void)state;
@@ -423,6 +486,8 @@ int main(void)
         cmocka_unit_test(test_a_drain_takes_the_volumes_along),
         cmocka_unit_test(test_a_drain_leaves_what_writes_to_a_host_path),
         cmocka_unit_test(test_services_wait_for_a_lost_home_until_told_otherwise),
+        cmocka_unit_test(test_a_returning_home_does_not_start_on_replaced_volumes),
+        cmocka_unit_test(test_a_rebooted_home_waits_only_as_long_as_needed),
         cmocka_unit_test(test_a_new_replica_waits_for_a_lost_home),
         cmocka_unit_test(test_a_home_needs_no_majority_and_a_change_does),
         cmocka_unit_test(test_only_an_unmounted_volume_is_removed),
