@@ -62,6 +62,12 @@ void pollset_add(struct pollset *p, struct pollset_item *i, void *socket, pollse
     pollset_touch(i);
 }
 
+void pollset_add_pipe(struct pollset *p, struct pollset_item *i, void *socket)
+{
+    pollset_add(p, i, socket, /* tell= */ NULL, /* arg= */ NULL);
+    i->is_pipe = true;
+}
+
 void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_told *tell,
                     void *arg)
 {
@@ -146,7 +152,7 @@ static void ask(struct pollset_item *i)
     if (state) {
         set_ready(i, (short)state);
         pollset_touch(i);
-    } else {
+    } else if (!i->is_pipe) {
         pollset_rest(i);
     }
 }

@@ -29,6 +29,7 @@ struct pollset_item {
     short events; /* ZMQ_POLLIN, ZMQ_POLLOUT */
     short state;  /* what is ready in this turn */
     bool restless;
+    bool is_pipe;       /* see pollset_add_pipe() */
     pollset_told *tell; /* NULL: its state is looked at by pollset_ready() */
     void *arg;
     TAILQ_ENTRY(pollset_item) by_rest, by_turn;
@@ -50,6 +51,9 @@ void pollset_deinit(struct pollset *p); /* nothing is in it any more */
 /* From the next wait on. `tell` may be NULL. A socket begins with ZMQ_POLLIN. */
 void pollset_add(struct pollset *p, struct pollset_item *i, void *socket, pollset_told *tell,
                  void *arg);
+/* An actor's pipe, on which it receives jobs and sends reports. It is queried before every wait, so a send needs no
+ * pollset_touch(). */
+void pollset_add_pipe(struct pollset *p, struct pollset_item *i, void *socket);
 void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_told *tell,
                     void *arg);              /* to be read */
 void pollset_remove(struct pollset_item *i); /* fine when it is in none */

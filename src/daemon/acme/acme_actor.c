@@ -183,7 +183,7 @@ static void actor(zsock_t *pipe, void *arg)
     a->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     a->http = http_get_new(a->epoll_fd, /* tag= */ 0);
     pollset_init(&a->set);
-    pollset_add(&a->set, &jobs, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_pipe(&a->set, &jobs, zsock_resolve(pipe));
     pollset_add_fd(&a->set, &events, a->epoll_fd, /* tell= */ NULL, /* arg= */ NULL);
     zsock_signal(pipe, 0);
     while (!end)

@@ -319,7 +319,7 @@ static void actor(zsock_t *pipe, void *arg)
     s->pipe = pipe;
     s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     pollset_init(&s->set);
-    pollset_add(&s->set, &jobs, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_pipe(&s->set, &jobs, zsock_resolve(pipe));
     pollset_add_fd(&s->set, &events, s->epoll_fd, /* tell= */ NULL, /* arg= */ NULL);
     s->http = http_get_new(s->epoll_fd, /* tag= */ 0);
     zsock_signal(pipe, 0);

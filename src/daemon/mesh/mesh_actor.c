@@ -570,7 +570,7 @@ static void actor(zsock_t *pipe, void *arg)
     entry_certs_init(&a->papers, &c->entry, c->check_certificates);
     (void)entry_certs_look(&a->papers);
     pollset_init(&a->set);
-    pollset_add(&a->set, &a->jobs, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_pipe(&a->set, &a->jobs, zsock_resolve(pipe));
     zsock_signal(pipe, 0);
     struct proxy_config proxy = {
         .set = &a->set, .data = c->data, .kith_run = c->kith_run, .open_files = c->open_files};

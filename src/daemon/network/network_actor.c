@@ -179,7 +179,7 @@ static void serve(struct network_actor *a)
     bool end = false;
 
     pollset_init(&set);
-    pollset_add(&set, &jobs, zsock_resolve(a->pipe), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_pipe(&set, &jobs, zsock_resolve(a->pipe));
     if (a->firewall.watch.fd >= 0)
         pollset_add_fd(&set, &tables, a->firewall.watch.fd, /* tell= */ NULL, /* arg= */ NULL);
     if (a->routing.watch.fd >= 0)
@@ -190,7 +190,6 @@ static void serve(struct network_actor *a)
         take_jobs(a, &end);
         if (a->job != NULL && clock_now_us() >= a->due_us)
             apply(a);
-        pollset_touch(&jobs); /* sending a report uses up the socket's edge */
     }
     pollset_remove(&routes);
     pollset_remove(&tables);

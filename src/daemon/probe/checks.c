@@ -475,7 +475,7 @@ static void actor(zsock_t *pipe, void *arg)
     s->pipe = pipe;
     s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     pollset_init(&p);
-    pollset_add(&p, &jobs, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_pipe(&p, &jobs, zsock_resolve(pipe));
     pollset_add_fd(&p, &events, s->epoll_fd, /* tell= */ NULL, /* arg= */ NULL);
     s->http = http_get_new(s->epoll_fd, TAG_HTTP);
     zsock_signal(pipe, 0);

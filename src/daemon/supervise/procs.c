@@ -628,7 +628,7 @@ static void actor(zsock_t *pipe, void *arg)
     struct procs *p = arg;
     bool end = false;
     p->pipe = pipe;
-    pollset_add(&p->set, &p->jobs, zsock_resolve(pipe), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_pipe(&p->set, &p->jobs, zsock_resolve(pipe));
     zsock_signal(pipe, 0);
     while (!end)
         turn(p, &end);

@@ -46,7 +46,6 @@ static void on_moved(void *arg, const struct event_data_moved *e)
     r->event.data_moved.why = arena_bytes(&r->mem, e->why);
     r->event.data_moved.result = arena_bytes(&r->mem, e->result);
     mail_send(c->pipe, r);
-    pollset_touch(&c->jobs); /* the send may have consumed the edge that announces a job */
 }
 
 /* The path of a program that is installed next to kith-run. */
@@ -132,7 +131,7 @@ static void open_all(struct stream_actor *c)
     const struct stream_actor_config *config = c->config;
 
     pollset_init(&c->set);
-    pollset_add(&c->set, &c->jobs, zsock_resolve(c->pipe), /* tell= */ NULL, /* arg= */ NULL);
+    pollset_add_pipe(&c->set, &c->jobs, zsock_resolve(c->pipe));
     c->lender = lender_new(&c->set, config->data);
     c->purposes[0] =
         (struct stream_purpose){.name = LEND_PURPOSE, .take = lender_take, .arg = c->lender};

@@ -102,6 +102,21 @@ static void what_came_in_with_a_send_is_found_by_a_touch(void **state)
     pair_free(p);
 }
 
+static void a_job_that_arrives_before_a_report_is_sent_wakes_the_actor(void **state)
+{
+    (void)state;
+    struct pair *p = pair_new();
+    pollset_remove(&p->item);
+    pollset_add_pipe(&p->set, &p->item, p->out);
+    wait_briefly(p);
+    assert_int_equal(pollset_ready(&p->item), 0);
+    send_one(p);
+    assert_int_equal(zmq_send(p->out, "y", 1, 0), 1);
+    wait_briefly(p);
+    assert_int_equal(pollset_ready(&p->item), ZMQ_POLLIN);
+    pair_free(p);
+}
+
 static void a_place_to_send_is_told_of_only_when_wanted(void **state)
 {
     (void)state;
@@ -169,6 +184,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_socket_is_told_of_as_long_as_it_has_something),
         cmocka_unit_test(what_came_in_with_a_send_is_found_by_a_touch),
+        cmocka_unit_test(a_job_that_arrives_before_a_report_is_sent_wakes_the_actor),
         cmocka_unit_test(a_place_to_send_is_told_of_only_when_wanted),
         cmocka_unit_test(one_that_another_removes_is_not_told),
     };

@@ -1,6 +1,7 @@
 /* Checks against real listeners and programs. */
 #include "test.h"
 
+#include "base/rng.h"
 #include "daemon/actor_message.h"
 #include "daemon/probe/checks.h"
 #include "daemon/supervise/launcher.h"
@@ -358,6 +359,29 @@ static void many_at_once_take_turns(void **state)
     lab_deinit(&lab);
 }
 
+/* A count of sockets is answered after the pipe was read. A job that arrived during it used to wait for a minute. */
+static void no_check_is_overlooked_while_sockets_are_counted(void **state)
+{
+    (void)state;
+    struct lab lab;
+    struct rng rng;
+    const struct effect_check checks[] = {
+        {.kind = CHECK_KIND_TCP, .addr = bytes_str(rig_address(1)), .port = 1, .timeout_ms = 1000},
+        {.timeout_ms = 1000, .requests = {.ports = &(struct bound_port){.port = 1}, .ports_n = 1}}};
+
+    lab_init(&lab);
+    rng_seed(&rng, 1);
+    for (int round = 0; round < 300; round++) {
+        for (int k = 0; k < 3; k++) {
+            ask(&lab, &checks[k > 0]);
+            usleep((useconds_t)rng_below(&rng, 300));
+        }
+        for (int k = 0; k < 3; k++)
+            report_free(await(&lab));
+    }
+    lab_deinit(&lab);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -373,6 +397,7 @@ int main(void)
         cmocka_unit_test(a_program_ends_with_the_daemon),
         cmocka_unit_test(a_program_has_nothing_that_the_daemon_has_for_itself),
         cmocka_unit_test(many_at_once_take_turns),
+        cmocka_unit_test(no_check_is_overlooked_while_sockets_are_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
