@@ -1,29 +1,25 @@
 #include "wire/wire_metric.h"
 
-#include <string.h>
-
-/* The part in front of the next slash; *rest is what follows it, with data NULL when there was none. */
-static struct bytes next_part(struct bytes *rest)
+static bool is_wildcard(struct bytes pattern, size_t at)
 {
-    const uint8_t *slash = rest->len ? memchr(rest->data, '/', rest->len) : NULL;
-    struct bytes part = *rest;
-
-    if (slash) {
-        part.len = (size_t)(slash - rest->data);
-        *rest = bytes_of(slash + 1, rest->len - part.len - 1);
-    } else {
-        *rest = (struct bytes){0};
-    }
-    return part;
+    return pattern.data[at] == '*' && (at == 0 || pattern.data[at - 1] == '/') &&
+           (at + 1 == pattern.len || pattern.data[at + 1] == '/');
 }
 
+/* Every alert rule is tried on every series, and most pairs differ in their first bytes. */
 bool metric_matches(struct bytes pattern, struct bytes series)
 {
-    while (pattern.data && series.data) {
-        struct bytes wanted = next_part(&pattern), part = next_part(&series);
+    size_t used = 0;
 
-        if (!bytes_equal_str(wanted, "*") && !bytes_equal(wanted, part))
+    if (!pattern.data || !series.data)
+        return !pattern.data && !series.data;
+    for (size_t at = 0; at < pattern.len; at++) {
+        if (is_wildcard(pattern, at)) {
+            while (used < series.len && series.data[used] != '/')
+                used++;
+        } else if (used == series.len || pattern.data[at] != series.data[used++]) {
             return false;
+        }
     }
-    return !pattern.data && !series.data;
+    return used == series.len;
 }
