@@ -19,11 +19,27 @@ static uint32_t count_running(const struct context *c, const struct service *s,
     return count;
 }
 
+/* During an update or a move, one slot has two instances. Its placement then decides, as for SERVICE/SLOT. */
 static const struct instance *only_one_of(const struct context *c, const struct service *s)
 {
     const struct instance *found;
+    struct instance *i;
 
-    return count_running(c, s, &found) == 1 ? found : NULL;
+    if (count_running(c, s, &found) == 0)
+        return NULL;
+    struct slot slot = instance_slot(found);
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        struct slot other = instance_slot(i);
+
+        if (!instance_runs(&c->catalog, i))
+            continue;
+        if (slot_compare(&slot, &other) != 0)
+            return NULL;
+        if (instance_placed(&c->catalog, i))
+            found = i;
+    }
+    return found;
 }
 
 /* Crockford's base32 in either case: what differs by case only is the same. */

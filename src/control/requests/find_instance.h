@@ -3,7 +3,7 @@
 /* Finds the instance that a user's request refers to. */
 #include "control/common/context.h"
 
-/* By id, by a prefix of it that is unique, by SERVICE/SLOT, or by the name of a service with one instance that runs.
+/* By id, by a prefix of it that is unique, by SERVICE/SLOT, or by the name of a service that runs in one slot.
  * NULL: none, or several. */
 const struct instance *find_instance(const struct context *c, struct bytes what);
 

@@ -56,6 +56,23 @@ static void test_an_instance_by_its_slot(void **state)
     world_free(w);
 }
 
+static void test_a_single_replica_is_found_during_its_update(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+    const struct context *c = &w->nodes[0].control->context;
+    struct service_spec good = world_mode("web", 1, "good"), sick = world_mode("web", 1, "sick");
+
+    world_apply(w, 0, &good, 1);
+    world_pass(w, 10 * KITH_SEC);
+    world_apply(w, 0, &sick, 1);
+    world_pass(w, 2 * KITH_SEC);
+    assert_int_equal(world_running(w, "web"), 2);
+    assert_non_null(find_instance(c, bytes_str("web")));
+    assert_ptr_equal(find_instance(c, bytes_str("web")), find_instance(c, bytes_str("web/0")));
+    world_free(w);
+}
+
 static void expect_failure(struct world *w, const char *what, const char *expected)
 {
     const struct context *c = &w->nodes[0].control->context;
@@ -373,6 +390,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_instance_by_its_slot),
+        cmocka_unit_test(test_a_single_replica_is_found_during_its_update),
         cmocka_unit_test(test_who_is_not_found_is_told_what_there_is),
         cmocka_unit_test(test_services_and_instances),
         cmocka_unit_test(test_endpoints_are_the_healthy_ones),
