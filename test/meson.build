@@ -211,7 +211,7 @@ shared_module(
     build_by_default: not fuzz,
 )
 
-# Of test/cluster/data/test_data_moves.py: a kithd that is told which data to bring.
+# For test/cluster/data/test_data_moves.py: a kithd that copies data directories on request.
 executable(
     'kithd-moving',
     ['cluster/data/ask_moves.c', programs['kithd']['sources']],
