@@ -34,7 +34,6 @@ struct transport {
     struct server_sockets sockets;
     struct zap *zap;
     struct pollset set;
-    struct pollset_item zap_item;
     struct traffic traffic;
     struct links *links;
     struct routes *routes;
@@ -60,12 +59,6 @@ static void on_refused(void *arg, const char *address, const char *why)
     else
         log_line(LOG_WARN_, "no connection with %s: %s (repeated %llu more times)", address, why,
                  (unsigned long long)before);
-}
-
-static void on_zap_closing(void *arg)
-{
-    struct transport *t = arg;
-    pollset_remove(&t->zap_item);
 }
 
 static struct links *make_links(struct transport *t, const struct transport_config *c)
@@ -96,8 +89,7 @@ struct transport *transport_new(const struct transport_config *c)
     t->keys = c->keys;
     pollset_init(&t->set);
     server_sockets_init(&t->sockets, t->ctx, &t->set);
-    t->zap = zap_new(t->ctx, on_refused, on_zap_closing, t);
-    pollset_add(&t->set, &t->zap_item, zap_socket(t->zap), /* tell= */ NULL, /* arg= */ NULL);
+    t->zap = zap_new(t->ctx, &t->set, on_refused, t);
     traffic_init(&t->traffic);
     t->links = make_links(t, c);
     t->routes = routes_new();
@@ -114,7 +106,6 @@ void transport_free(struct transport *t)
     links_free(t->links);
     traffic_deinit(&t->traffic);
     server_sockets_deinit(&t->sockets);
-    pollset_remove(&t->zap_item);
     zap_free(t->zap);
     pollset_deinit(&t->set);
     zmq_ctx_term(t->ctx);
@@ -269,7 +260,6 @@ int transport_ring(struct transport *t, const struct effect_ring *ring)
 
 void transport_admit(struct transport *t, const struct effect_admit *a, kith_time now_us)
 {
-    pollset_touch(&t->zap_item); /* it may answer on that socket */
     if (!zap_admit(t->zap, &a->key, a->on) || a->on || t->keys.insecure)
         return;
     /* libzmq cannot cut one subscriber off. The others come back within SOCKETS_RECONNECT_MS, and
@@ -369,17 +359,6 @@ struct pollset *transport_set(struct transport *t)
     return &t->set;
 }
 
-static void turn_zap(struct transport *t, kith_time now_us)
-{
-    if (pollset_ready(&t->zap_item) != 0)
-        zap_answer(t->zap, now_us);
-    if (now_us < zap_deadline(t->zap))
-        return;
-    pollset_touch(&t->zap_item); /* it answers on that socket */
-    if (zap_time(t->zap, now_us))
-        pollset_add(&t->set, &t->zap_item, zap_socket(t->zap), /* tell= */ NULL, /* arg= */ NULL);
-}
-
 static void turn_doors(struct transport *t)
 {
     for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++) {
@@ -394,7 +373,7 @@ static void turn_doors(struct transport *t)
 
 void transport_turn(struct transport *t, kith_time now_us)
 {
-    turn_zap(t, now_us);
+    zap_turn(t->zap, now_us);
     turn_doors(t);
     links_turn(t->links, now_us);
     if (pollset_ready(&t->bypass.item) != 0)

@@ -25,11 +25,19 @@ TREE_DEFINE(admitted_tree, admitted, by_key, compare_admitted)
 
 struct request;
 
+struct handler {
+    void *socket; /* NULL: closed */
+    struct pollset_item item;
+    bool used; /* it has received a request, so libzmq holds pipes for it */
+};
+
 struct zap {
-    void *ctx, *socket;
-    kith_time fresh_at_us; /* when the socket is made again; KITH_NEVER: nobody asked on this one */
+    void *ctx;
+    struct pollset *set;
+    struct handler handlers[2];
+    struct handler *bound, *draining;
+    kith_time release_us; /* of the next release_pipes(); KITH_NEVER: there are no pipes */
     zap_refused *refused;
-    zap_closing *closing;
     void *arg;
     struct admitted_tree keys;
     struct request *first, **end; /* that wait, the oldest first */
@@ -41,6 +49,7 @@ struct request {
     uint8_t part[FRAMES_MAX][PART_MAX];
     size_t len[FRAMES_MAX];
     size_t count;
+    struct handler *handler; /* that received it */
     struct request *next;
     struct key32 key;
     kith_time until_us;
@@ -59,27 +68,42 @@ enum {
     PART_COUNT
 };
 
-static void open_socket(struct zap *z)
+static void open_handler(struct zap *z, struct handler *h)
 {
-    z->socket = zmq_socket(z->ctx, ZMQ_ROUTER);
-    assert(z->socket != NULL);
-    sockets_set(z->socket, ZMQ_LINGER, 0);
-    sockets_set(z->socket, ZMQ_SNDHWM, 0);
-    sockets_set(z->socket, ZMQ_RCVHWM, 0);
-    int rc = zmq_bind(z->socket, ENDPOINT);
-    assert(rc == 0); /* one peer, one context */
-    z->fresh_at_us = KITH_NEVER;
+    h->socket = zmq_socket(z->ctx, ZMQ_ROUTER);
+    assert(h->socket != NULL);
+    sockets_set(h->socket, ZMQ_LINGER, 0);
+    sockets_set(h->socket, ZMQ_SNDHWM, 0);
+    sockets_set(h->socket, ZMQ_RCVHWM, 0);
+    pollset_add(z->set, &h->item, h->socket, /* tell= */ NULL, /* arg= */ NULL);
 }
 
-struct zap *zap_new(void *ctx, zap_refused *refused, zap_closing *closing, void *arg)
+static void bind_handler(struct handler *h)
+{
+    int rc = zmq_bind(h->socket, ENDPOINT);
+    assert(rc == 0); /* one peer, one context */
+}
+
+static void close_handler(struct handler *h)
+{
+    pollset_remove(&h->item);
+    sockets_close(&h->socket);
+    h->used = false;
+}
+
+struct zap *zap_new(void *ctx, struct pollset *set, zap_refused *refused, void *arg)
 {
     struct zap *z = mem_alloc(sizeof *z);
     z->ctx = ctx;
+    z->set = set;
     z->refused = refused;
-    z->closing = closing;
     z->arg = arg;
     z->end = &z->first;
-    open_socket(z);
+    z->release_us = KITH_NEVER;
+    z->bound = &z->handlers[0];
+    z->draining = &z->handlers[1];
+    open_handler(z, z->bound);
+    bind_handler(z->bound);
     return z;
 }
 
@@ -98,13 +122,9 @@ void zap_free(struct zap *z)
         z->first = r->next;
         mem_free(r);
     }
-    sockets_close(&z->socket);
+    close_handler(z->bound);
+    close_handler(z->draining);
     mem_free(z);
-}
-
-void *zap_socket(struct zap *z)
-{
-    return z->socket;
 }
 
 static bool is_admitted(const struct zap *z, const struct key32 *key)
@@ -121,14 +141,15 @@ struct key32 zap_key(const char *user_id)
     return key;
 }
 
-static bool receive(struct zap *z, struct request *r)
+static bool receive(struct handler *h, struct request *r)
 {
+    r->handler = h;
     r->count = 0;
     int more = 1;
     while (more) {
         zmq_msg_t msg;
         zmq_msg_init(&msg);
-        if (zmq_msg_recv(&msg, z->socket, ZMQ_DONTWAIT) < 0) {
+        if (zmq_msg_recv(&msg, h->socket, ZMQ_DONTWAIT) < 0) {
             zmq_msg_close(&msg);
             return false;
         }
@@ -149,7 +170,7 @@ static struct bytes part(const struct request *r, size_t i)
     return i < r->count ? bytes_of(r->part[i], r->len[i]) : bytes_of(NULL, 0);
 }
 
-static void answer(struct zap *z, const struct request *r, const char *status, const char *text,
+static void answer(const struct request *r, const char *status, const char *text,
                    const char *user_id)
 {
     struct bytes parts[] = {
@@ -158,8 +179,9 @@ static void answer(struct zap *z, const struct request *r, const char *status, c
     };
     size_t count = sizeof parts / sizeof *parts;
     for (size_t i = 0; i < count; i++)
-        zmq_send(z->socket, parts[i].data, parts[i].len,
+        zmq_send(r->handler->socket, parts[i].data, parts[i].len,
                  ZMQ_DONTWAIT | (i + 1 < count ? ZMQ_SNDMORE : 0));
+    pollset_touch(&r->handler->item);
 }
 
 static void refuse(struct zap *z, const struct request *r, const char *why)
@@ -167,14 +189,14 @@ static void refuse(struct zap *z, const struct request *r, const char *why)
     char address[PART_MAX + 1];
     snprintf(address, sizeof address, BYTES_FMT, BYTES_ARG(part(r, PART_ADDRESS)));
     z->refused(z->arg, address, why);
-    answer(z, r, "400", why, "");
+    answer(r, "400", why, "");
 }
 
-static void accept_key(struct zap *z, const struct request *r, const struct key32 *key)
+static void accept_key(const struct request *r, const struct key32 *key)
 {
     char text[KEY_TEXT];
     zmq_z85_encode(text, key->b, sizeof key->b);
-    answer(z, r, "200", "OK", text);
+    answer(r, "200", "OK", text);
 }
 
 /* Takes the request that *at points to off the list. */
@@ -208,7 +230,7 @@ static void let_in(struct zap *z, const struct key32 *key)
             continue;
         }
         struct request *r = take_out(z, at);
-        accept_key(z, r, key);
+        accept_key(r, key);
         mem_free(r);
     }
 }
@@ -229,33 +251,6 @@ bool zap_admit(struct zap *z, const struct key32 *key, bool on)
     return true;
 }
 
-/* A handshake that asks between the two finds nobody, fails, and is tried again by its client. */
-static void renew(struct zap *z)
-{
-    z->closing(z->arg);
-    zmq_unbind(z->socket, ENDPOINT); /* at once; the close is done by another thread, later */
-    sockets_close(&z->socket);
-    open_socket(z);
-}
-
-bool zap_time(struct zap *z, kith_time now_us)
-{
-    while (z->first != NULL && z->first->until_us <= now_us) {
-        struct request *r = take_out(z, &z->first);
-        refuse(z, r, "key is not admitted");
-        mem_free(r);
-    }
-    if (z->first != NULL || now_us < z->fresh_at_us)
-        return false;
-    renew(z);
-    return true;
-}
-
-kith_time zap_deadline(const struct zap *z)
-{
-    return kith_time_min(z->fresh_at_us, z->first != NULL ? z->first->until_us : KITH_NEVER);
-}
-
 static void decide(struct zap *z, const struct request *r, kith_time now_us)
 {
     struct bytes key_bytes = part(r, PART_KEY);
@@ -267,18 +262,58 @@ static void decide(struct zap *z, const struct request *r, kith_time now_us)
     struct key32 key;
     memcpy(key.b, key_bytes.data, sizeof key.b);
     if (bytes_equal_str(part(r, PART_DOMAIN), ZAP_ROUTER) || is_admitted(z, &key))
-        accept_key(z, r, &key);
+        accept_key(r, &key);
     else if (z->waiting < ZAP_WAITING_MAX)
         hold(z, r, &key, now_us);
     else
         refuse(z, r, "key is not admitted");
 }
 
-void zap_answer(struct zap *z, kith_time now_us)
+static void read_requests(struct zap *z, struct handler *h, kith_time now_us)
 {
     struct request r;
-    while (receive(z, &r)) {
+    while (receive(h, &r)) {
         decide(z, &r, now_us);
-        z->fresh_at_us = now_us + ZAP_QUIET_US;
+        h->used = true;
+        z->release_us = now_us + ZAP_QUIET_US;
     }
+}
+
+static void release_pipes(struct zap *z, kith_time now_us)
+{
+    struct handler *previous = z->bound;
+    close_handler(z->draining);
+    z->release_us = KITH_NEVER;
+    if (!previous->used)
+        return;
+    z->bound = z->draining;
+    z->draining = previous;
+    open_handler(z, z->bound);
+    /* A handshake between these two calls finds no handler and fails at once. Its client reconnects. */
+    zmq_unbind(previous->socket, ENDPOINT);
+    bind_handler(z->bound);
+    pollset_touch(&previous->item); /* the unbind may have consumed the signal of a request */
+    z->release_us = now_us + ZAP_DRAIN_US;
+}
+
+void zap_turn(struct zap *z, kith_time now_us)
+{
+    /* A socket that is about to close may have received a request since the wait. */
+    bool closes = z->draining->socket != NULL && now_us >= z->release_us;
+    if (closes || pollset_ready(&z->draining->item) != 0)
+        read_requests(z, z->draining, now_us);
+    if (pollset_ready(&z->bound->item) != 0)
+        read_requests(z, z->bound, now_us);
+    while (z->first != NULL && z->first->until_us <= now_us) {
+        struct request *r = take_out(z, &z->first);
+        refuse(z, r, "key is not admitted");
+        mem_free(r);
+    }
+    if (z->first == NULL && now_us >= z->release_us)
+        release_pipes(z, now_us);
+}
+
+kith_time zap_deadline(const struct zap *z)
+{
+    return z->first != NULL ? z->first->until_us : z->release_us;
 }

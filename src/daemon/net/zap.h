@@ -8,8 +8,13 @@
  * Domain ZAP_PUB accepts only admitted keys, because a PUB receives no frames to authorize. A newcomer connects to all
  * peers as soon as one has admitted it, often before the others learn of that. So the response for a key that is not
  * admitted is delayed briefly, which saves both sides a second handshake.
+ *
+ * libzmq keeps the pipes of a request, about 30 KiB, until its connection or the handler's socket closes. So the socket
+ * is replaced after ZAP_QUIET_US without a request. The previous socket still answers for ZAP_DRAIN_US: libzmq does not
+ * repeat a request, and a handshake without a response hangs for SOCKETS_HANDSHAKE_MS.
  */
 #include "base/time.h"
+#include "daemon/pollset.h"
 #include "wire/codec.h"
 
 #define ZAP_ROUTER "router"
@@ -18,24 +23,19 @@
 #define ZAP_TIMEOUT_US  KITH_SEC /* libzmq itself gives up after SOCKETS_HANDSHAKE_MS */
 #define ZAP_WAITING_MAX 64       /* the next one is refused at once */
 #define ZAP_QUIET_US    (2 * KITH_SEC)
+#define ZAP_DRAIN_US    (250 * KITH_MS)
 
 struct zap;
 
 /* Called for each connection that is refused. */
 typedef void zap_refused(void *arg, const char *address, const char *why);
-/* Called before the socket is closed to be made again. */
-typedef void zap_closing(void *arg);
 
-struct zap *zap_new(void *ctx, zap_refused *refused, zap_closing *closing, void *arg);
+/* The handler adds its sockets to `set`, which has to outlive it. */
+struct zap *zap_new(void *ctx, struct pollset *set, zap_refused *refused, void *arg);
 void zap_free(struct zap *z);
 
-void *zap_socket(struct zap *z);                  /* for polling */
-void zap_answer(struct zap *z, kith_time now_us); /* reads all questions */
-
-/* Refuses those that waited long enough. When nobody asked for ZAP_QUIET_US the socket is made again (true:
- * zap_socket() is another one now, and zap_closing() was called before): libzmq keeps the pipes of a question as
- * long as its connection lasts, at some 30 KiB each, and lets go of them with this socket. */
-bool zap_time(struct zap *z, kith_time now_us);
+/* Call it after each wait on the set. It answers new requests, and refuses those that waited for ZAP_TIMEOUT_US. */
+void zap_turn(struct zap *z, kith_time now_us);
 kith_time zap_deadline(const struct zap *z);
 
 /* True: that was news. Those who waited with this key are let in. */

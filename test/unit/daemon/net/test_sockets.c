@@ -8,18 +8,22 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define PORT       5484
+#define START_US   KITH_SEC
 #define HANDSHAKES (ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL)
 
 /* A bound socket with keys; its context answers nobody who asks for admission. */
 struct stall {
     void *ctx, *socket, *monitor;
     struct rig_keys ring;
+    struct pollset set;
+    struct zap *zap; /* NULL until start_handler() */
 };
 
 static void open_stall(struct stall *s, int type, const char *domain, int events)
@@ -29,6 +33,8 @@ static void open_stall(struct stall *s, int type, const char *domain, int events
     s->ring = rig_key_pair();
     struct curve keys = rig_member(&own, &s->ring);
     s->ctx = zmq_ctx_new();
+    s->zap = NULL;
+    pollset_init(&s->set);
     s->socket = sockets_server(s->ctx, type, &keys, domain);
     s->monitor = sockets_monitor(s->ctx, s->socket, events);
     snprintf(uri, sizeof uri, "tcp://%s:%d", rig_address(1), PORT);
@@ -40,11 +46,20 @@ static void close_stall(struct stall *s)
     zmq_socket_monitor(s->socket, /* endpoint= */ NULL, 0);
     sockets_close(&s->monitor);
     sockets_close(&s->socket);
+    zap_free(s->zap);
+    pollset_deinit(&s->set);
     zmq_ctx_term(s->ctx);
 }
 
+/* The handler's time is an argument, so the speed of the machine does not decide when it replaces its socket. */
+static void turn_handler(struct stall *s, kith_time now_us)
+{
+    pollset_wait(&s->set, /* until_us= */ 0);
+    zap_turn(s->zap, now_us);
+}
+
 /* What became of the next handshake. */
-static int next_event(const struct stall *s, struct zap *zap)
+static int next_event(struct stall *s, kith_time now_us)
 {
     struct sockets_event e;
     kith_time until_us = clock_now_us() + RIG_DEADLINE_US;
@@ -53,8 +68,8 @@ static int next_event(const struct stall *s, struct zap *zap)
             fail_msg("nobody tried to get in");
         zmq_pollitem_t item = {.socket = s->monitor, .events = ZMQ_POLLIN};
         zmq_poll(&item, 1, /* ms= */ 20);
-        if (zap != NULL)
-            zap_answer(zap, clock_now_us());
+        if (s->zap != NULL)
+            turn_handler(s, now_us);
     }
     return e.event;
 }
@@ -78,7 +93,7 @@ static void nobody_subscribes_while_nobody_answers_for_the_keys(void **state)
     struct stall s;
     open_stall(&s, ZMQ_PUB, ZAP_PUB, HANDSHAKES);
     void *socket = knock(&s, ZMQ_SUB);
-    assert_int_equal(next_event(&s, /* zap= */ NULL), ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL);
+    assert_int_equal(next_event(&s, START_US), ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL);
     sockets_close(&socket);
     close_stall(&s);
 }
@@ -89,22 +104,116 @@ static void no_refusal(void *arg, const char *address, const char *why)
     fail_msg("%s: %s", address, why);
 }
 
+static void start_handler(struct stall *s)
+{
+    s->zap = zap_new(s->ctx, &s->set, no_refusal, /* arg= */ NULL);
+}
+
 static void whoever_came_too_early_gets_in_once_somebody_answers(void **state)
 {
     (void)state;
     struct stall s;
     open_stall(&s, ZMQ_ROUTER, ZAP_ROUTER, HANDSHAKES);
     void *socket = knock(&s, ZMQ_DEALER);
-    assert_int_equal(next_event(&s, /* zap= */ NULL), ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL);
+    assert_int_equal(next_event(&s, START_US), ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL);
 
-    struct zap *zap = zap_new(s.ctx, no_refusal, /* closing= */ NULL, /* arg= */ NULL);
+    start_handler(&s);
     int event;
     do
-        event = next_event(&s, zap);
+        event = next_event(&s, START_US);
     while (event == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL); /* of an attempt before that */
     assert_int_equal(event, ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
     sockets_close(&socket);
-    zap_free(zap);
+    close_stall(&s);
+}
+
+/* Completes one handshake at START_US, which schedules the replacement of the handler's socket. */
+static void *use_handler(struct stall *s)
+{
+    open_stall(s, ZMQ_ROUTER, ZAP_ROUTER, HANDSHAKES);
+    start_handler(s);
+    void *socket = knock(s, ZMQ_DEALER);
+    assert_int_equal(next_event(s, START_US), ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
+    turn_handler(s, START_US);
+    assert_int_equal(zap_deadline(s->zap), START_US + ZAP_QUIET_US);
+    return socket;
+}
+
+static void a_handshake_succeeds_while_the_handler_replaces_its_socket(void **state)
+{
+    (void)state;
+    struct stall s;
+    void *first = use_handler(&s);
+    kith_time now_us = zap_deadline(s.zap);
+
+    /* The request arrives after the wait and before the turn. */
+    void *second = knock(&s, ZMQ_DEALER);
+    struct pollfd request = {.fd = s.set.epoll_fd, .events = POLLIN};
+    assert_int_equal(poll(&request, 1, RIG_DEADLINE_US / KITH_MS), 1);
+    zap_turn(s.zap, now_us);
+    assert_int_equal(next_event(&s, now_us), ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
+
+    void *third = knock(&s, ZMQ_DEALER);
+    assert_int_equal(next_event(&s, now_us), ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
+    sockets_close(&first);
+    sockets_close(&second);
+    sockets_close(&third);
+    close_stall(&s);
+}
+
+/* Connects to the handler as libzmq's I/O thread does. The test then decides when the request follows. */
+static void *connect_to_handler(const struct stall *s)
+{
+    void *socket = zmq_socket(s->ctx, ZMQ_REQ);
+    sockets_set(socket, ZMQ_LINGER, 0);
+    sockets_set(socket, ZMQ_RCVTIMEO, RIG_DEADLINE_US / KITH_MS);
+    assert_int_equal(zmq_connect(socket, "inproc://zeromq.zap.01"), 0);
+    return socket;
+}
+
+static void send_request(void *socket, const char *domain, const struct key32 *key)
+{
+    const char *parts[] = {"1.0", "1", domain, "127.0.0.1", "", "CURVE"};
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+        assert_true(zmq_send(socket, parts[i], strlen(parts[i]), ZMQ_SNDMORE) >= 0);
+    assert_int_equal(zmq_send(socket, key->b, sizeof key->b, 0), sizeof key->b);
+}
+
+static void assert_accepted(void *socket)
+{
+    const char *expected[] = {"1.0", "1", "200"};
+    for (size_t i = 0; i < sizeof expected / sizeof *expected; i++) {
+        char part[8] = "";
+        assert_true(zmq_recv(socket, part, sizeof part - 1, 0) >= 0);
+        assert_string_equal(part, expected[i]);
+    }
+}
+
+static void the_previous_socket_answers_a_late_request_and_then_closes(void **state)
+{
+    (void)state;
+    struct stall s;
+    void *first = use_handler(&s);
+    void *late = connect_to_handler(&s);
+    struct key32 key = rig_key_pair().public;
+    kith_time now_us = zap_deadline(s.zap);
+    turn_handler(&s, now_us);
+    assert_int_equal(zap_deadline(s.zap), now_us + ZAP_DRAIN_US);
+
+    /* The request arrives at the last moment, and has to wait for its key. */
+    now_us += ZAP_DRAIN_US;
+    pollset_wait(&s.set, /* until_us= */ 0);
+    send_request(late, ZAP_PUB, &key);
+    zap_turn(s.zap, now_us);
+    assert_int_equal(zap_deadline(s.zap), now_us + ZAP_TIMEOUT_US);
+    assert_true(zap_admit(s.zap, &key, /* on= */ true));
+    assert_accepted(late);
+
+    /* An idle daemon does not wake up for the handler. */
+    turn_handler(&s, zap_deadline(s.zap));
+    assert_int_equal(zap_deadline(s.zap), KITH_NEVER);
+    sockets_close(&late);
+    sockets_close(&first);
     close_stall(&s);
 }
 
@@ -145,6 +254,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nobody_subscribes_while_nobody_answers_for_the_keys),
         cmocka_unit_test(whoever_came_too_early_gets_in_once_somebody_answers),
+        cmocka_unit_test(a_handshake_succeeds_while_the_handler_replaces_its_socket),
+        cmocka_unit_test(the_previous_socket_answers_a_late_request_and_then_closes),
         cmocka_unit_test(a_socket_closes_however_many_of_its_events_nobody_has_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
