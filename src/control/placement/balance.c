@@ -61,6 +61,26 @@ static bool all_is_well(const struct place *place, const struct context *c)
     return true;
 }
 
+/* all_is_well() is sampled, so it misses a deploy or a restart between two samples. */
+static bool any_started_recently(const struct catalog *c, int64_t now_ms)
+{
+    const int64_t quiet_ms = BALANCE_QUIET / KITH_MS;
+    struct instance *i;
+
+    INSTANCES_FOREACH (i, &c->instances) {
+        if (i->service->job || !instance_runs(c, i))
+            continue;
+        struct arena mem = {0};
+        int64_t started_ms = instance_says(i, &mem)->started_ms;
+
+        arena_deinit(&mem);
+        /* The upper bound keeps a host whose clock is far ahead from delaying every move. */
+        if (started_ms > now_ms - quiet_ms && started_ms < now_ms + quiet_ms)
+            return true;
+    }
+    return false;
+}
+
 static bool may_move(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = service_active(c, s) ? service_spec(c, s) : NULL;
@@ -163,7 +183,8 @@ kith_time balance_settle(struct place *place, struct balance *b, struct context 
     }
     if (!b->well_from_us)
         b->well_from_us = t->now_us;
-    if (!asked && (t->now_us < b->well_from_us + BALANCE_QUIET || t->now_us < b->move_us))
+    if (!asked && (t->now_us < b->well_from_us + BALANCE_QUIET || t->now_us < b->move_us ||
+                   any_started_recently(&c->catalog, t->wall_us / KITH_MS)))
         return b->look_us;
     b->move_us = t->now_us + BALANCE_EVERY;
     if (!move_one(c, t))

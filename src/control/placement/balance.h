@@ -5,7 +5,7 @@
  * coordinator of the zero id corrects that by moving one instance at a time, as `kith move` does.
  *
  * It moves only after BALANCE_QUIET in which every service had its desired instances, no host was missing and nothing
- * moved. Moves are BALANCE_EVERY apart, or back to back after `kith rebalance`.
+ * started or moved. Moves are BALANCE_EVERY apart, or back to back after `kith rebalance`.
  *
  * A move must help: the source has at least two more instances of the service than the target, or as many and at least
  * two more in total. It never moves instances with persistent data, services that run on every host, or packed services

@@ -48,6 +48,22 @@ static void test_it_moves_one_now_and_then(void **state)
     world_free(w);
 }
 
+/* The coordinator checks the cluster once a minute. This deploy starts and ends between two checks. */
+static void test_a_short_deploy_restarts_the_quiet_period(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL), api = world_spec("api", 1, NULL);
+    struct world *w = uneven(&web, 1, 6);
+
+    world_run(w, BALANCE_QUIET - 40 * KITH_SEC);
+    world_apply(w, 0, &api, 1);
+    world_until(w, world_healthy(w, 0, "api") == 1, 10 * KITH_SEC);
+    world_run(w, BALANCE_QUIET - 20 * KITH_SEC);
+    assert_int_equal(world_running_on(w, 2, "web"), 0);
+    world_until(w, world_running_on(w, 2, "web") == 1, 2 * KITH_MIN);
+    world_free(w);
+}
+
 static void test_asked_for_it_is_done_at_once_and_nobody_notices(void **state)
 {
     (void)state;
@@ -102,6 +118,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_it_moves_one_now_and_then),
+        cmocka_unit_test(test_a_short_deploy_restarts_the_quiet_period),
         cmocka_unit_test(test_asked_for_it_is_done_at_once_and_nobody_notices),
         cmocka_unit_test(test_data_stay),
         cmocka_unit_test(test_it_waits_while_something_is_wrong),
