@@ -15,7 +15,8 @@ from scheduler import Job, Result
 
 TIERS = ["quick", "long"]
 SUITES = ["unit", "lint", "sim", "cluster", "fuzz"]
-PROGRAM_NAMES = ["test_*", "long_*", "*/test_*", "*/long_*"]  # in test/sim and test/cluster
+# In test/sim and test/cluster. The pattern for areas skips __pycache__.
+PROGRAM_NAMES = ["test_*", "long_*", "[!_]*/test_*", "[!_]*/long_*"]
 LONG_TESTS = "test/long.txt"
 DURATIONS = "test/durations.txt"
 DURATIONS_HEADER = "# Written by `scripts/test --record`: name, seconds, CPU seconds. Unit tests under a second are omitted.\n"

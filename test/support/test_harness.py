@@ -128,6 +128,14 @@ class Selection(unittest.TestCase):
         files = {str(path.relative_to(top)) for name in ("test_*.py", "long_*.py") for path in (top / "cluster").rglob(name)}
         self.assertEqual(self.names("cluster"), files)
 
+    def test_cached_bytecode_is_not_a_test(self):
+        with tempfile.TemporaryDirectory() as root, mock.patch.object(testplan, "ROOT", root):
+            for name in ("area/test_a.py", "__pycache__/test_b.cpython-311.pyc"):
+                path = pathlib.Path(root, "test/sim", name)
+                path.parent.mkdir(parents=True)
+                path.touch()
+            self.assertEqual([job.name for job in testplan.test_programs("sim", "build-test")], ["sim/area/test_a.py"])
+
     def test_a_mistyped_word_is_refused(self):
         for word in ("lnog", "cluster/test_nothing.py", "cluster/dat", "--recrod"):
             self.assertRaises(suites.UsageError, self.names, word)
