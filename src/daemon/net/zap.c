@@ -289,7 +289,8 @@ static void release_pipes(struct zap *z, kith_time now_us)
     z->bound = z->draining;
     z->draining = previous;
     open_handler(z, z->bound);
-    /* A handshake between these two calls finds no handler and fails at once. Its client reconnects. */
+    /* libzmq cannot move an endpoint atomically. A handshake between these two calls finds no handler, and its client
+     * reconnects only after SOCKETS_HANDSHAKE_MS. */
     zmq_unbind(previous->socket, ENDPOINT);
     bind_handler(z->bound);
     pollset_touch(&previous->item); /* the unbind may have consumed the signal of a request */
