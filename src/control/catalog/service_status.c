@@ -104,7 +104,7 @@ bool instance_may_answer(const struct catalog *c, const struct instance *i)
 
 /* ---- several instances of one slot ---- */
 
-static int64_t started_ms(const struct instance *i)
+int64_t instance_started_ms(const struct instance *i)
 {
     struct arena mem = {0};
     int64_t ms = instance_says(i, &mem)->started_ms;
@@ -121,7 +121,7 @@ static bool precedes(const struct instance *a, const struct instance *b)
         return b->given_up;
     if (healthy_a != (b->state == INSTANCE_STATE_RUNNING))
         return healthy_a;
-    int64_t ms_a = started_ms(a), ms_b = started_ms(b);
+    int64_t ms_a = instance_started_ms(a), ms_b = instance_started_ms(b);
 
     if (a->renews && b->renews && ms_a != ms_b) /* a third version came: the second one serves */
         return ms_a > ms_b;

@@ -28,6 +28,8 @@ bool instance_healthy(const struct catalog *c, const struct instance *i);
 bool instance_may_answer(const struct catalog *c, const struct instance *i);
 /* A placement speaks of it: it is meant to be there. */
 bool instance_placed(const struct catalog *c, const struct instance *i);
+/* When its process started, by its host's wall clock. It decodes the instance's row. */
+int64_t instance_started_ms(const struct instance *i);
 
 /* It ended by itself, and the specification starts it no more: nothing else has been asked for since. Its slot is
  * filled. */

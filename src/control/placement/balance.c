@@ -70,10 +70,8 @@ static bool any_started_recently(const struct catalog *c, int64_t now_ms)
     INSTANCES_FOREACH (i, &c->instances) {
         if (i->service->job || !instance_runs(c, i))
             continue;
-        struct arena mem = {0};
-        int64_t started_ms = instance_says(i, &mem)->started_ms;
+        int64_t started_ms = instance_started_ms(i);
 
-        arena_deinit(&mem);
         /* The upper bound keeps a host whose clock is far ahead from delaying every move. */
         if (started_ms > now_ms - quiet_ms && started_ms < now_ms + quiet_ms)
             return true;
