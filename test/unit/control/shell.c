@@ -152,7 +152,8 @@ static void start(struct node *n, const struct effect_start *e)
     write_files(n, e->files, e->files_n);
     world_say(n->world, "start %s %s@%s", p->service, p->slot, n->name);
     answer.event.started.pid = p->pid;
-    answer.event.started.started_ms = p->started_ms = n->world->now_us / KITH_MS;
+    p->started_ms = (n->world->now_us + n->world->start_times_ahead_us) / KITH_MS;
+    answer.event.started.started_ms = p->started_ms;
     world_later(n->world, n->index, LATENCY, answer);
     if (world_traits(n->world, p->service) & TRAIT_CRASHES || strstr(p->env, "MODE=crash") ||
         (n->breaks && strcmp(n->breaks, p->service) == 0))

@@ -87,8 +87,9 @@ struct node {
 
 struct world {
     kith_time now_us;
-    kith_time busy_until_us; /* until then every instance has a request to answer */
-    bool opened;             /* processes with MODE=closed listen, too */
+    kith_time busy_until_us;        /* until then every instance has a request to answer */
+    kith_time start_times_ahead_us; /* added to the start time that new processes report */
+    bool opened;                    /* processes with MODE=closed listen, too */
     struct node nodes[WORLD_NODES_MAX];
     unsigned nodes_n;
     struct pending *pending;

@@ -64,6 +64,36 @@ static void test_a_short_deploy_restarts_the_quiet_period(void **state)
     world_free(w);
 }
 
+static void test_the_runs_of_a_job_do_not_restart_the_quiet_period(void **state)
+{
+    (void)state;
+    struct service_spec specs[] = {world_spec("web", 6, NULL), world_spec("report", 0, NULL)};
+
+    specs[1].check = (struct check_spec){0};
+    specs[1].on_exit = ON_EXIT_NEVER;
+    specs[1].job =
+        (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 30000, .timeout_ms = 29000};
+    struct world *w = uneven(specs, 2, 6);
+
+    world_run(w, BALANCE_QUIET - KITH_MIN);
+    assert_int_not_equal(world_logged(w, "start report", world_logged(w, "start report", 0)), 0);
+    world_until(w, world_running_on(w, 2, "web") == 1, 3 * KITH_MIN);
+    world_free(w);
+}
+
+static void test_a_start_time_far_in_the_future_does_not_delay_it(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL), api = world_spec("api", 1, NULL);
+    struct world *w = uneven(&web, 1, 6);
+
+    w->start_times_ahead_us = 60 * KITH_MIN;
+    world_apply(w, 0, &api, 1);
+    world_until(w, world_healthy(w, 0, "api") == 1, 10 * KITH_SEC);
+    world_until(w, world_running_on(w, 2, "web") == 1, BALANCE_QUIET + 2 * KITH_MIN);
+    world_free(w);
+}
+
 static void test_asked_for_it_is_done_at_once_and_nobody_notices(void **state)
 {
     (void)state;
@@ -119,6 +149,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_it_moves_one_now_and_then),
         cmocka_unit_test(test_a_short_deploy_restarts_the_quiet_period),
+        cmocka_unit_test(test_the_runs_of_a_job_do_not_restart_the_quiet_period),
+        cmocka_unit_test(test_a_start_time_far_in_the_future_does_not_delay_it),
         cmocka_unit_test(test_asked_for_it_is_done_at_once_and_nobody_notices),
         cmocka_unit_test(test_data_stay),
         cmocka_unit_test(test_it_waits_while_something_is_wrong),
