@@ -152,6 +152,7 @@ static bool go_on(struct conversation *c, int *ret_status)
         return false;
     c->question.argv_n = 0;
     c->question.connect = 0;
+    c->question.node = said->node;
     drop_input(c, said->input_taken);
     c->flows = !c->input_len;
     c->question.output_from += said->output.len;

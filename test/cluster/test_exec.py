@@ -114,6 +114,17 @@ def one_after_another(cluster):
         expect("program %d" % n, run(cluster, "plain", "--", "true")[::2], (0, b""))
 
 
+def while_the_service_scales(cluster):
+    """A session continues when its service gets a second instance, although the name alone is then ambiguous."""
+    with subprocess.Popen(command(cluster, "plain", "--", "cat"), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, bufsize=0) as process:
+        process.stdin.write(b"before\n")
+        expect("the first line", process.stdout.readline(), b"before\n")
+        cluster.peers[0].kith("scale", "plain", "2")
+        wait("the name to be ambiguous", lambda: b"has 2 instances" in run(cluster, "plain", "--", "true")[2], 30)
+        expect("the rest and the status", (process.communicate(b"after\n", 30)[0], process.returncode), (b"after\n", 0))
+
+
 def in_a_container(cluster):
     """In a container: its files and processes."""
     images.need()
@@ -148,7 +159,8 @@ def main():
     with Cluster(2) as cluster:
         cluster.start()
         cluster.wait_alive(60)
-        return story(*on(cluster, beside_a_process, one_after_another, in_a_container, after_a_move, who_is_wrong))
+        return story(*on(cluster, beside_a_process, one_after_another, while_the_service_scales,
+                         in_a_container, after_a_move, who_is_wrong))
 
 
 finish(main)

@@ -339,7 +339,8 @@ static bool end_exec(const struct visit *v)
         exec_encode(&payload, &(struct exec){.instance = asked.instance,
                                              .session = asked.session,
                                              .end = true,
-                                             .daemon = asked.daemon});
+                                             .daemon = asked.daemon,
+                                             .node = asked.node});
         end.payload = buf_bytes(&payload);
         end.route = 0; /* what it has printed meanwhile is for nobody */
         exec_ask(&v->control->reads, &v->control->context, v->turn, &end, /* forwarded= */ false);

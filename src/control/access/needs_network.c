@@ -252,7 +252,7 @@ static bool has_own_network(const struct catalog *c, const struct service_spec *
 void needs_forward(struct needs *n, struct bytes instance, uint16_t port)
 {
     const struct context *c = &n->control->context;
-    const struct instance *i = find_instance(c, instance);
+    const struct instance *i = find_instance_for_exec(c, instance);
 
     if (!i) /* the request fails */
         return;

@@ -11,7 +11,8 @@ static void ask_here(struct reads *r, struct context *c, struct turn *t, struct 
         effects_add(t->out, &(struct effect){.kind = EFFECT_EXEC,
                                              .exec = {.request = w->number,
                                                       .instance = w->instance,
-                                                      .question = question}});
+                                                      .question = question,
+                                                      .node = c->self}});
 }
 
 /* `what` is kithd or kithd/HOST. As reads_is_here(); w->instance stays zero. */
@@ -33,6 +34,29 @@ static bool daemon_is_here(struct reads *r, struct context *c, struct turn *t,
     return false;
 }
 
+/* As reads_is_here(), for a request that continues a session. w->instance stays zero: nothing is started. */
+static bool session_is_here(struct reads *r, struct context *c, struct turn *t,
+                            const struct incoming *in, struct read_wait *w,
+                            const struct exec *request)
+{
+    if (request->argv_n || request->profile_ms || request->connect || request->attach) {
+        reads_fail(t, w, FAIL_CODE_BAD_REQUEST, "node: only later requests of a session have it");
+        return false;
+    }
+    return reads_is_this_host(r, c, t, in, w, &request->node, WIRE_EXEC);
+}
+
+static bool target_is_here(struct reads *r, struct context *c, struct turn *t,
+                           const struct incoming *in, struct read_wait *w,
+                           const struct exec *request)
+{
+    if (!ulid_is_zero(&request->node))
+        return session_is_here(r, c, t, in, w, request);
+    if (request->daemon)
+        return daemon_is_here(r, c, t, in, w, request->instance);
+    return reads_is_here(r, c, t, in, w, request->instance, WIRE_EXEC);
+}
+
 void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
               bool forwarded)
 {
@@ -46,8 +70,7 @@ void exec_ask(struct reads *r, struct context *c, struct turn *t, const struct i
     else if (request.daemon && (request.argv_n || request.connect || request.attach ||
                                 !bytes_starts(request.instance, bytes_str("kithd"))))
         reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "a daemon can only be profiled, as kithd/HOST");
-    else if (request.daemon ? daemon_is_here(r, c, t, in, &w, request.instance)
-                            : reads_is_here(r, c, t, in, &w, request.instance, WIRE_EXEC))
+    else if (target_is_here(r, c, t, in, &w, &request))
         ask_here(r, c, t, &w, in->payload);
     arena_deinit(&mem);
 }

@@ -4,6 +4,9 @@
  * Programs that users run in an instance's environment. The instance's host runs them (src/daemon/supervise/execs.h),
  * and other hosts forward the request. The profiler is one of these programs, and the only one that can also target a
  * daemon.
+ *
+ * A name is resolved for the first request only. Later requests name the session's host, so that scaling, an update or
+ * a move does not end a session whose instance still runs.
  */
 #include "control/requests/reads.h"
 

@@ -82,7 +82,12 @@ static const struct instance *find_of_slot(const struct context *c, struct bytes
             break;
     }
     buf_deinit(&text);
-    return p ? catalog_placed(&c->catalog, p) : NULL;
+    if (!p)
+        return NULL;
+    const struct instance *placed = catalog_placed(&c->catalog, p);
+
+    /* A placement names its new instance before that instance's host has reported it. */
+    return placed ? placed : slot_first(&c->catalog, s, &p->slot);
 }
 
 const struct instance *find_instance(const struct context *c, struct bytes what)
@@ -103,6 +108,33 @@ const struct instance *find_instance(const struct context *c, struct bytes what)
         if (found && !ulid_equal(instance_id(found), instance_id(i)))
             return NULL;
         found = i;
+    }
+    return found;
+}
+
+static bool has_process(const struct catalog *c, const struct instance *i)
+{
+    struct arena mem = {0};
+    bool ret = instance_runs(c, i) && instance_says(i, &mem)->pid != 0;
+
+    arena_deinit(&mem);
+    return ret;
+}
+
+const struct instance *find_instance_for_exec(const struct context *c, struct bytes what)
+{
+    const struct instance *found = find_instance(c, what);
+    bool by_id = find_slash(what) == what.len && !catalog_find(&c->catalog, what);
+
+    if (!found || by_id || has_process(&c->catalog, found))
+        return found;
+    struct slot slot = instance_slot(found);
+    struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(found->service)) {
+        if (instance_is_of(i, &slot) && has_process(&c->catalog, i) &&
+            !instance_healthy(&c->catalog, found))
+            found = i;
     }
     return found;
 }

@@ -47,17 +47,13 @@ static bool is_named_host(struct reads *r, struct context *c, struct turn *t,
 {
     if (ulid_parse(&w->instance, request->instance) != 0) {
         reads_fail(t, w, FAIL_CODE_BAD_REQUEST, "with a host, the instance must be a complete id");
-    } else if (ulid_equal(&request->node, &c->self)) {
-        if (request->service.len)
-            memcpy(w->service, request->service.data, request->service.len);
-        return true;
-    } else if (w->forwarded || !members_get(c->catalog.members, &request->node)) {
-        reads_fail(t, w, FAIL_CODE_NOT_FOUND, "there is no host %s", ulid_text(&request->node).s);
-    } else {
-        w->node = request->node;
-        reads_hand_on(r, c, t, in, w, WIRE_GET_LOGS);
+        return false;
     }
-    return false;
+    if (!reads_is_this_host(r, c, t, in, w, &request->node, WIRE_GET_LOGS))
+        return false;
+    if (request->service.len)
+        memcpy(w->service, request->service.data, request->service.len);
+    return true;
 }
 
 void logs_get(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,

@@ -166,7 +166,8 @@ kith_time reads_settle(struct reads *r, struct turn *t)
 bool reads_is_here(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
                    struct read_wait *w, struct bytes what, enum wire_kind kind)
 {
-    const struct instance *i = find_instance(c, what);
+    const struct instance *i =
+        kind == WIRE_EXEC ? find_instance_for_exec(c, what) : find_instance(c, what);
     struct failed_instance found;
     struct arena mem = {0};
 
@@ -182,6 +183,21 @@ bool reads_is_here(struct reads *r, struct context *c, struct turn *t, const str
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "this instance is not on the host that was asked");
     } else {
         w->node = found.node;
+        reads_hand_on(r, c, t, in, w, kind);
+    }
+    return false;
+}
+
+bool reads_is_this_host(struct reads *r, struct context *c, struct turn *t,
+                        const struct incoming *in, struct read_wait *w, const struct ulid *node,
+                        enum wire_kind kind)
+{
+    if (ulid_equal(node, &c->self))
+        return true;
+    if (w->forwarded || !members_get(c->catalog.members, node)) {
+        reads_fail(t, w, FAIL_CODE_NOT_FOUND, "there is no host %s", ulid_text(node).s);
+    } else {
+        w->node = *node;
         reads_hand_on(r, c, t, in, w, kind);
     }
     return false;

@@ -51,6 +51,10 @@ void reads_hand_on(struct reads *r, struct context *c, struct turn *t, const str
  * of this kind, is handed on to its host, or refused. */
 bool reads_is_here(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
                    struct read_wait *w, struct bytes what, enum wire_kind kind);
+/* The same for a request that names its host. */
+bool reads_is_this_host(struct reads *r, struct context *c, struct turn *t,
+                        const struct incoming *in, struct read_wait *w, const struct ulid *node,
+                        enum wire_kind kind);
 
 /* The one of this number ends. False: it was given up. */
 bool reads_take(struct reads *r, uint64_t number, struct read_wait *ret);

@@ -28,7 +28,7 @@ struct source { /* what the program writes on one descriptor */
 struct session {
     struct session *next;
     struct execs *all;
-    struct ulid id;
+    struct ulid id, node;
     struct process process; /* kith-run */
     struct source out[2];   /* a terminal has one */
     int in_fd;              /* -1: closed */
@@ -129,8 +129,10 @@ static bool is_over(const struct session *x)
 static void answer(struct session *x)
 {
     struct report *r = report_new(EVENT_EXEC_SAID);
-    struct exec_said said = {
-        .input_taken = x->in_taken, .output = part(&x->out[0]), .errors = part(&x->out[1])};
+    struct exec_said said = {.input_taken = x->in_taken,
+                             .output = part(&x->out[0]),
+                             .errors = part(&x->out[1]),
+                             .node = x->node};
     struct buf text = {0};
     said.ended = is_over(x) && said.output.len == x->out[0].held.len &&
                  said.errors.len == x->out[1].held.len;
@@ -347,7 +349,7 @@ static struct session *open_session(struct execs *s, const struct effect_exec *e
         why = "too many exec and profile sessions on this host";
     if (why == NULL) {
         x = mem_alloc(sizeof *x);
-        *x = (struct session){.all = s, .id = q->session, .in_fd = -1};
+        *x = (struct session){.all = s, .id = q->session, .node = e->node, .in_fd = -1};
         x->out[0].fd = x->out[1].fd = -1;
         why = start(x, e, q, mem);
     }

@@ -14,7 +14,7 @@ static void output_is_written_once_and_a_signal_becomes_the_status(void **state)
 
     assert_int_equal(pipe(fds), 0);
     stage_say(&s->stage, WIRE_EXEC, WIRE_EXEC_SAID,
-              &(struct exec_said){.output = bytes_str("one ")});
+              &(struct exec_said){.output = bytes_str("one "), .node = {{7}}});
     stage_say(&s->stage, WIRE_EXEC, WIRE_EXEC_SAID,
               &(struct exec_said){.output = bytes_str("two"), .ended = true, .status = -9});
     stage_start(&s->stage);
@@ -28,6 +28,7 @@ static void output_is_written_once_and_a_signal_becomes_the_status(void **state)
                      0);
     assert_int_equal(second.argv_n, 0); /* the program is not started again */
     assert_int_equal(second.output_from, 4);
+    assert_int_equal(second.node.b[0], 7);
     close(fds[0]);
     close(fds[1]);
 }

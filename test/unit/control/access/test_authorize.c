@@ -4,6 +4,7 @@
 
 #include "auth/access_text.h"
 #include "control/catalog/bus.h"
+#include "control/requests/find_instance.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -891,6 +892,32 @@ static void a_team_follows_only_its_own_move(void **state)
     assert_false(ask(w, 0, "a", WIRE_GET_COMMANDS, &(struct get_commands){0}));
 }
 
+/* The new version has a network of its own, but the connection would still be made on the host's. */
+static void a_port_forward_is_checked_against_the_instance_that_it_reaches(void **state)
+{
+    struct world *w = *state;
+    const struct context *c = &w->nodes[0].control->context;
+    struct service_spec web = world_mode("a-web", 1, "x");
+    struct exec forward = {.instance = bytes_str("a-web/0"), .session = {{1}}, .connect = 22};
+
+    two_teams(w);
+    assert_true(apply(w, NULL, web));
+    world_pass(w, 10 * KITH_SEC);
+    struct ulid previous = *instance_id(find_instance(c, forward.instance));
+
+    web.container.image = bytes_str("oci:/images:web");
+    web.network.mode = NETWORK_MODE_NONE;
+    web.ports_n = 0;
+    web.check = (struct check_spec){0};
+    web.argv_n = 1;
+    web.order = UPDATE_ORDER_START_FIRST;
+    assert_true(apply(w, NULL, web));
+    world_until(w, !ulid_equal(instance_id(find_instance(c, forward.instance)), &previous),
+                KITH_SEC);
+    assert_true(ulid_equal(instance_id(find_instance_for_exec(c, forward.instance)), &previous));
+    assert_true(!ask(w, 0, "a", WIRE_EXEC, &forward) && world_refused(w, "port 22"));
+}
+
 static void a_refusal_for_a_stack_cites_no_rule_on_services(void **state)
 {
     struct world *w = *state;
@@ -1073,6 +1100,7 @@ int main(void)
         STORY(a_rollback_does_not_end_isolation),
         STORY(a_batch_brings_back_no_key_under_a_new_name),
         STORY(a_team_follows_only_its_own_move),
+        STORY(a_port_forward_is_checked_against_the_instance_that_it_reaches),
         STORY(a_refusal_for_a_stack_cites_no_rule_on_services),
         STORY(lists_have_what_one_may_see),
         STORY(limits_are_kept),

@@ -73,6 +73,108 @@ static void test_a_single_replica_is_found_during_its_update(void **state)
     world_free(w);
 }
 
+/* The instance that an `exec` of `what` reaches, if it is on this host. */
+static struct ulid exec_target(struct world *w, unsigned node, const char *what)
+{
+    const struct reads *reads = &w->nodes[node].control->reads;
+    struct bytes argv[] = {bytes_str("true")};
+    uint32_t before = reads->count;
+
+    ask(w, node, WIRE_EXEC, exec,
+        {.instance = bytes_str(what), .session = {{1}}, .argv = argv, .argv_n = 1});
+    assert_int_equal(reads->count, before + 1);
+    return reads->waits[before].instance;
+}
+
+static void test_exec_reaches_the_previous_instance_until_the_new_one_has_a_process(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    const struct context *c = &w->nodes[0].control->context;
+    struct service_spec first = world_mode("web", 1, "a"), second = world_mode("web", 1, "b");
+    struct bytes slot = bytes_str("web/0");
+
+    world_apply(w, 0, &first, 1);
+    world_pass(w, 10 * KITH_SEC);
+    struct ulid previous = *instance_id(find_instance(c, slot));
+
+    world_apply(w, 0, &second, 1);
+    world_until(w, !ulid_equal(instance_id(find_instance(c, slot)), &previous), KITH_SEC);
+    struct ulid next = *instance_id(find_instance(c, slot));
+
+    assert_int_equal(world_says(w, find_instance(c, slot))->pid, 0);
+    assert_memory_equal(exec_target(w, 0, "web/0").b, previous.b, sizeof previous.b);
+    assert_memory_equal(exec_target(w, 0, "web").b, previous.b, sizeof previous.b);
+    assert_memory_equal(exec_target(w, 0, ulid_text(&next).s).b, next.b, sizeof next.b);
+    world_until(w, world_says(w, find_instance(c, slot))->pid != 0, KITH_SEC);
+    assert_memory_equal(exec_target(w, 0, "web/0").b, next.b, sizeof next.b);
+    world_free(w);
+}
+
+static void test_every_host_finds_a_process_throughout_a_move(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec web = world_spec("web", 1, NULL);
+    static const char *const names[] = {"web", "web/0"};
+
+    world_apply(w, 0, &web, 1);
+    world_pass(w, 10 * KITH_SEC);
+    unsigned from = world_host_of(w, "web"), to = (from + 1) % 3;
+
+    ask(w, 0, WIRE_CHANGE, change,
+        {.kind = COMMAND_KIND_MOVE,
+         .id.b = {1},
+         .service = web.name,
+         .node = bytes_str(w->nodes[to].name)});
+    for (kith_time until_us = w->now_us + KITH_MIN; w->now_us < until_us; world_step(w)) {
+        for (unsigned k = 0; k < 3 * 2; k++) {
+            const struct context *c = &w->nodes[k / 2].control->context;
+            const struct instance *i = find_instance_for_exec(c, bytes_str(names[k % 2]));
+
+            assert_non_null(i);
+            assert_int_not_equal(world_says(w, i)->pid, 0);
+        }
+    }
+    assert_int_equal(world_running_on(w, to, "web"), 1);
+    assert_int_equal(world_running_on(w, from, "web"), 0);
+    world_free(w);
+}
+
+static void test_a_session_stays_on_its_host_when_its_name_becomes_ambiguous(void **state)
+{
+    (void)state;
+    struct world *w = shop();
+    struct exec next = {.instance = bytes_str("api"), .session = {{1}}};
+
+    assert_null(world_question(w, 0, WIRE_EXEC, &next));
+    assert_true(world_refused(w, "api has 2 instances"));
+    next.node = w->nodes[1].id;
+    ask(w, 0, WIRE_EXEC, exec, next);
+    world_until(w, w->nodes[1].control->reads.count == 1, KITH_SEC);
+    world_free(w);
+}
+
+/* Such a request has no instance, so the profiler would attach to the daemon without the permission for that. */
+static void test_a_request_that_names_a_host_starts_nothing(void **state)
+{
+    (void)state;
+    struct world *w = shop();
+    struct bytes argv[] = {bytes_str("true")};
+    struct exec first[] = {
+        {.argv = argv, .argv_n = 1}, {.profile_ms = 100}, {.connect = 22}, {.attach = true}};
+
+    for (size_t k = 0; k < sizeof first / sizeof *first; k++) {
+        first[k].instance = bytes_str("redis");
+        first[k].session.b[0] = 1;
+        first[k].node = w->nodes[0].id;
+        assert_null(world_question(w, 0, WIRE_EXEC, &first[k]));
+        assert_true(world_refused(w, "only later requests"));
+    }
+    assert_int_equal(w->nodes[0].control->reads.count, 0);
+    world_free(w);
+}
+
 static void expect_failure(struct world *w, const char *what, const char *expected)
 {
     const struct context *c = &w->nodes[0].control->context;
@@ -391,6 +493,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_instance_by_its_slot),
         cmocka_unit_test(test_a_single_replica_is_found_during_its_update),
+        cmocka_unit_test(test_exec_reaches_the_previous_instance_until_the_new_one_has_a_process),
+        cmocka_unit_test(test_every_host_finds_a_process_throughout_a_move),
+        cmocka_unit_test(test_a_session_stays_on_its_host_when_its_name_becomes_ambiguous),
+        cmocka_unit_test(test_a_request_that_names_a_host_starts_nothing),
         cmocka_unit_test(test_who_is_not_found_is_told_what_there_is),
         cmocka_unit_test(test_services_and_instances),
         cmocka_unit_test(test_endpoints_are_the_healthy_ones),
