@@ -74,7 +74,7 @@ static bool decide(struct control *c, struct turn *t)
         due(x, claiming_settle(&c->store, &c->locals, x, t));
         due(x, lease_expiry_settle(&c->store, x, t));
         due(x, https_settle(&c->https, &c->store, x, t));
-        due(x, reads_settle(&c->reads, t));
+        due(x, reads_settle(&c->reads, x, t));
         due(x, why_output_settle(&c->why_waits, t));
         due(x, log_list_settle(&c->log_lists, &c->reads, x, t));
         due(x, sealing_settle(&c->sealing, x, t));

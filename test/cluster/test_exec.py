@@ -125,6 +125,33 @@ def while_the_service_scales(cluster):
         expect("the rest and the status", (process.communicate(b"after\n", 30)[0], process.returncode), (b"after\n", 0))
 
 
+def an_interrupted_upload(cluster):
+    """An upload that is interrupted leaves the existing file as it was, and a complete one replaces its content."""
+    kith = [cluster.program("kith"), "-a", cluster.asked.socket]
+    expect("the file", run(cluster, "plain/0", "--", "sh", "-c", "mkdir in; echo old >in/real; ln -s real in/file")[0], 0)
+    with subprocess.Popen([*kith, "cp", "/dev/stdin", "plain/0:in/file"], stdin=subprocess.PIPE, bufsize=0) as process:
+        process.stdin.write(bytes(1 << 20))  # more than the pipes hold, so a part has arrived
+        process.kill()
+    listing = ("plain/0", "--", "sh", "-c", "cd in; echo *; head -c 9 real")
+    expect("after the interruption", run(cluster, *listing)[1], b"file real\nold\n")
+    subprocess.run([*kith, "cp", "/dev/stdin", "plain/0:in/file"], input=b"new\n", timeout=60, check=True)
+    expect("after a complete upload", run(cluster, *listing)[1], b"file real\nnew\n")
+
+
+def when_the_instance_stops(cluster):
+    """A program is killed when its instance stops, as in a container, so it cannot write to data that have moved."""
+    words = command(cluster, "plain/1", "--", "sh", "-c", "echo started; sleep 600")
+    wait("the second instance", lambda: run(cluster, "plain/1", "--", "true")[0] == 0, 30)
+    with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        try:
+            expect("the first line", process.stdout.readline(), b"started\n")
+            cluster.peers[0].kith("scale", "plain", "1")
+            errors = process.communicate(timeout=30)[1]
+        finally:
+            process.kill()
+    expect("the message and the status", (errors, process.returncode), (b"kith: the instance has stopped\n", 137))
+
+
 def in_a_container(cluster):
     """In a container: its files and processes."""
     images.need()
@@ -153,6 +180,11 @@ def who_is_wrong(cluster):
     for words, said in ((["none", "--", "ls"], b"no service none"), (["plain"], b"needs")):
         status, _, errors = run(cluster, *words)
         expect("kith exec %s: %s" % (" ".join(words), errors), status != 0 and (said in errors or status == 2), True)
+    words = [cluster.program("kith"), "-a", cluster.asked.socket, "forward", "plain/7", "0:80"]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        process.stdout.readline()
+        process.kill()
+        expect("a forward to a missing slot", b"plain/7 is not running" in process.stderr.read(), True)
 
 
 def main():
@@ -160,7 +192,7 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, beside_a_process, one_after_another, while_the_service_scales,
-                         in_a_container, after_a_move, who_is_wrong))
+                         an_interrupted_upload, when_the_instance_stops, in_a_container, after_a_move, who_is_wrong))
 
 
 finish(main)

@@ -242,6 +242,18 @@ int kith_run(struct kith *k)
 
 /* ---- forward ---- */
 
+/* `what` is SERVICE or SERVICE/SLOT, and `all` the instances of that service. */
+static bool has_running_instance(const struct instances *all, const char *what)
+{
+    const char *slash = strchr(what, '/');
+
+    for (uint32_t i = 0; i < all->instances_n; i++) {
+        if (all->instances[i].pid && (!slash || bytes_equal_str(all->instances[i].slot, slash + 1)))
+            return true;
+    }
+    return false;
+}
+
 int kith_forward(struct kith *k)
 {
     const char *what = kith_word(k, 0);
@@ -253,8 +265,12 @@ int kith_forward(struct kith *k)
         return kith_usage(k, "expected PORT or LOCAL:PORT, such as 5432 or 15432:5432");
     if (strlen(what) > EXEC_INSTANCE_MAX)
         return kith_usage(k, "the name of the service is too long");
-    if (!ask(k, WIRE_GET_INSTANCES, &question, WIRE_INSTANCES, &status))
+    const struct instances *all = ask(k, WIRE_GET_INSTANCES, &question, WIRE_INSTANCES, &status);
+
+    if (!all)
         return status;
+    if (!has_running_instance(all, what)) /* a script may start the service afterwards */
+        kith_tell("warning: %s is not running: connections fail until it is", what);
     int listener = port_forward_listen(&local);
 
     if (listener < 0)

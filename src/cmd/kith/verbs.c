@@ -424,8 +424,8 @@ static const struct verb verbs[] = {
      "run a program in an instance",
      "The program runs on the instance's host, with its user and environment. On a terminal it gets a\n"
      "terminal, so `kith exec db -- sh` opens a shell. kith exits with the program's status. The program\n"
-     "and its children are killed when kith exits. During an update or a move, the program runs in the\n"
-     "previous instance until the new one has started.\n",
+     "and its children are killed when kith exits or the instance stops. While a new instance starts beside\n"
+     "the one that it replaces, the name means the previous one until the new one has a process.\n",
      "kith exec -p shop db -- psql -U postgres", kith_exec},
     {"secret set", "NAME [FILE | -]", 1, 2, 0, "create or replace a secret",
      "The value has at most 32 KiB. It is read from FILE or standard input, or prompted for on a terminal.\n"

@@ -146,7 +146,7 @@ void reads_forwarded(struct reads *r, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-kith_time reads_settle(struct reads *r, struct turn *t)
+kith_time reads_settle(struct reads *r, const struct context *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
@@ -158,7 +158,8 @@ kith_time reads_settle(struct reads *r, struct turn *t)
             continue;
         }
         drop(r, k);
-        reads_fail(t, &w, FAIL_CODE_NOT_READY, "its host did not respond in time");
+        reads_fail(t, &w, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", did not respond in time",
+                   BYTES_ARG(node_name(&c->catalog, ulid_is_zero(&w.node) ? &c->self : &w.node)));
     }
     return at_us;
 }

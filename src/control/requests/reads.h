@@ -60,6 +60,7 @@ bool reads_is_this_host(struct reads *r, struct context *c, struct turn *t,
 bool reads_take(struct reads *r, uint64_t number, struct read_wait *ret);
 /* An answer to what was handed on. */
 void reads_forwarded(struct reads *r, struct turn *t, const struct incoming *in);
-kith_time reads_settle(struct reads *r, struct turn *t); /* gives up what is too old */
+kith_time reads_settle(struct reads *r, const struct context *c,
+                       struct turn *t); /* gives up what is too old */
 
 #endif

@@ -29,6 +29,7 @@ struct session {
     struct session *next;
     struct execs *all;
     struct ulid id, node;
+    struct ulid instance;   /* zero: its program exits by itself when the instance does */
     struct process process; /* kith-run */
     struct source out[2];   /* a terminal has one */
     int in_fd;              /* -1: closed */
@@ -37,6 +38,7 @@ struct session {
     uint64_t in_taken;
     bool in_ends, is_terminal, has_ended;
     bool is_told;     /* to end */
+    bool is_orphaned; /* its instance exited first */
     bool is_reported; /* its exit status has been sent */
     int64_t status;
     uint64_t asked; /* the question that waits; 0: none */
@@ -293,7 +295,7 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
           : q->connect  ? exec_plan_connect(&plan, q->connect, &argv, &env, mem)
           : q->attach   ? exec_plan_attach(&plan, &argv, &env, mem)
                         : exec_plan(&plan, &argv, &env, mem)))
-        return "the instance is not running";
+        return "the instance is not running: `kith why` shows the reason";
     x->is_terminal = q->rows > 0;
     int rc = x->is_terminal ? open_terminal(&ends, q) : open_pipes(&ends);
     if (rc == 0)
@@ -306,6 +308,8 @@ static const char *start(struct session *x, const struct effect_exec *e, const s
                             strerror(why));
     }
     x->process = launched.process;
+    if (q->argv_n > 0)
+        x->instance = e->instance;
     join(x, &ends);
     return NULL;
 }
@@ -389,6 +393,16 @@ void execs_ask(struct execs *s, const struct effect_exec *e)
     arena_deinit(&mem);
 }
 
+void execs_instance_exited(struct execs *s, const struct ulid *instance)
+{
+    for (struct session *x = s->first; x != NULL; x = x->next) {
+        if (x->has_ended || x->is_told || !ulid_equal(&x->instance, instance))
+            continue;
+        x->is_orphaned = true;
+        end_program(x);
+    }
+}
+
 /* ---- time ---- */
 
 static void look_for_end(struct session *x)
@@ -398,6 +412,9 @@ static void look_for_end(struct session *x)
         return;
     x->has_ended = true;
     x->status = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
+    if (x->is_orphaned && x->status != 0)
+        buf_printf(&x->out[1].held, "kith: the instance has stopped%s",
+                   x->is_terminal ? "\r\n" : "\n");
     if (x->is_terminal) { /* what is left in it has been read: nobody writes any more */
         while (x->out[0].fd >= 0 && x->out[0].held.len < EXECS_KEPT) {
             size_t before = x->out[0].held.len;

@@ -32,6 +32,9 @@ void execs_free(struct execs *s); /* ends all that run; fine with NULL */
 
 void execs_ask(struct execs *s, const struct effect_exec *e);
 
+/* Kills the programs that `kith exec` runs in this instance, whose process has exited. Its data may move next. */
+void execs_instance_exited(struct execs *s, const struct ulid *instance);
+
 /* After each wait of the set. */
 void execs_time(struct execs *s, kith_time now_us);
 kith_time execs_deadline(const struct execs *s);

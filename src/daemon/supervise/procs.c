@@ -174,6 +174,8 @@ static void tell_started(struct procs *p, const struct ulid *id, const struct li
 static void tell_exited(struct procs *p, const struct ulid *id, const struct run_exit *e)
 {
     struct report *r = report_new(EVENT_EXITED);
+    if (p->execs != NULL)
+        execs_instance_exited(p->execs, id);
     r->event.exited = (struct event_exited){
         .instance = *id, .exit_status = e->status, .ran_out = e->ran_out, .lapsed = e->lapsed};
     mail_send(p->pipe, r);

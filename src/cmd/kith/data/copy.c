@@ -12,6 +12,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/*
+ * A file that has content is overwritten only after the whole upload has arrived. It is not renamed over, because it may
+ * be a link or a mount. The temporary file is unlinked first, so a killed copy leaves nothing behind.
+ */
+#define RECEIVE_FILE                                                                               \
+    "f=$1; [ -d \"$f\" ] && f=$f/$2; t=$f.kith-cp-$$; "                                            \
+    "if [ -s \"$f\" ] && (umask 077; set -C; true >\"$t\") 2>/dev/null; "                          \
+    "then { rm -f -- \"$t\"; cat >&3 && cat <&4 >\"$f\"; } 3>\"$t\" 4<\"$t\"; "                    \
+    "else cat >\"$f\"; fi"
+
 struct copy {
     struct kith *k;
     const char *instance, *remote, *local;
@@ -69,9 +79,8 @@ static int copy_in(struct copy *c)
     if (fd < 0 || fstat(fd, &st) != 0) {
         status = kith_failed("cannot read %s: %s", c->local, strerror(errno));
     } else if (!S_ISDIR(st.st_mode)) {
-        const char *script = arena_printf(
-            &c->mem, "f=$1; [ -d \"$f\" ] && f=$f/$2; cat >\"$f\" && chmod %o -- \"$f\"",
-            st.st_mode & 0777);
+        const char *script =
+            arena_printf(&c->mem, RECEIVE_FILE " && chmod %o -- \"$f\"", st.st_mode & 0777);
 
         status = run_remote(c, script, c->remote, name_of(c, c->local), fd, STDOUT_FILENO);
         status = status ? failed(c, status) : KITH_DONE;

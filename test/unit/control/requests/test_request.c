@@ -152,6 +152,8 @@ static void test_a_session_stays_on_its_host_when_its_name_becomes_ambiguous(voi
     next.node = w->nodes[1].id;
     ask(w, 0, WIRE_EXEC, exec, next);
     world_until(w, w->nodes[1].control->reads.count == 1, KITH_SEC);
+    world_pass(w, READS_TIMEOUT + KITH_SEC); /* this world runs no programs */
+    assert_true(world_refused(w, "its host, b, did not respond in time"));
     world_free(w);
 }
 
