@@ -29,6 +29,16 @@ static void on_interrupt(int number)
     interrupted = number;
 }
 
+/* Returns the previous handler. A signal that is ignored, as in a background job, stays so. */
+static sighandler_t catch_signal(int number)
+{
+    sighandler_t previous = signal(number, on_interrupt);
+
+    if (previous == SIG_IGN)
+        signal(number, SIG_IGN);
+    return previous;
+}
+
 struct conversation {
     struct connection *conn;
     struct exec question;
@@ -262,9 +272,15 @@ int exec_piped(struct connection *conn, const char *instance, const char *const 
         words[c->question.argv_n] = bytes_str(argv[c->question.argv_n]);
     if (wire_check(frame_kind(WIRE_EXEC)->type, &c->question, &err))
         status = kith_misused("%s: %s", err.field, err.why);
+    sighandler_t on_int = catch_signal(SIGINT), on_term = catch_signal(SIGTERM);
+
     for (bool more = status == KITH_DONE; more;)
         more = go_on(c, &status);
     mem_free(c);
+    signal(SIGINT, on_int);
+    signal(SIGTERM, on_term);
+    if (interrupted == SIGINT || interrupted == SIGTERM)
+        raise(interrupted); /* it was only delayed to end the session, of which a host has few */
     return status;
 }
 

@@ -131,11 +131,29 @@ def an_interrupted_upload(cluster):
     expect("the file", run(cluster, "plain/0", "--", "sh", "-c", "mkdir in; echo old >in/real; ln -s real in/file")[0], 0)
     with subprocess.Popen([*kith, "cp", "/dev/stdin", "plain/0:in/file"], stdin=subprocess.PIPE, bufsize=0) as process:
         process.stdin.write(bytes(1 << 20))  # more than the pipes hold, so a part has arrived
-        process.kill()
+        process.terminate()
+        expect("its status", process.wait(30), -signal.SIGTERM)
+    wait("its shell to exit", lambda: not any(b"\0in/file\0" in one for one in command_lines()), 20)  # silence takes 30 s
     listing = ("plain/0", "--", "sh", "-c", "cd in; echo *; head -c 9 real")
     expect("after the interruption", run(cluster, *listing)[1], b"file real\nold\n")
     subprocess.run([*kith, "cp", "/dev/stdin", "plain/0:in/file"], input=b"new\n", timeout=60, check=True)
     expect("after a complete upload", run(cluster, *listing)[1], b"file real\nnew\n")
+
+
+def an_upload_that_ends_early(cluster):
+    """Input that ends early, as it does when the instance's daemon exits, does not replace an existing file."""
+    source = os.path.join(cluster.folder, "shrinks")
+    with open(source, "wb") as f:
+        f.truncate(1 << 30)
+    words = [cluster.program("kith"), "-a", cluster.asked.socket, "cp", source, "plain/0:in/file"]
+    with subprocess.Popen(words, stderr=subprocess.PIPE) as process:
+        try:
+            wait("its shell", lambda: any(b"\0in/file\0" in one for one in command_lines()), 30)
+        finally:
+            os.truncate(source, 0)
+        expect("the message", b"incomplete" in process.communicate(timeout=60)[1], True)
+    expect("the status and the file", (process.returncode, run(cluster, "plain/0", "--", "head", "-c", "9", "in/real")[1]),
+           (1, b"new\n"))
 
 
 def when_the_instance_stops(cluster):
@@ -192,7 +210,8 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, beside_a_process, one_after_another, while_the_service_scales,
-                         an_interrupted_upload, when_the_instance_stops, in_a_container, after_a_move, who_is_wrong))
+                         an_interrupted_upload, an_upload_that_ends_early, when_the_instance_stops, in_a_container,
+                         after_a_move, who_is_wrong))
 
 
 finish(main)

@@ -139,6 +139,19 @@ const struct instance *find_instance_for_exec(const struct context *c, struct by
     return found;
 }
 
+/* An instance that was last reported as running by a host that is not alive now. NULL: none. */
+static const struct instance *find_unreachable(const struct context *c, const struct service *s)
+{
+    struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (instance_state_runs((enum instance_state)i->state) && instance_placed(&c->catalog, i) &&
+            !node_lives(&c->catalog, instance_node(i)))
+            return i;
+    }
+    return NULL;
+}
+
 static const char *fail_by_service(const struct context *c, const struct service *s,
                                    struct bytes name, struct arena *mem)
 {
@@ -146,6 +159,10 @@ static const char *fail_by_service(const struct context *c, const struct service
     uint32_t count = count_running(c, s, &first);
     struct buf slot = {0};
 
+    if (!count && (first = find_unreachable(c, s)) != NULL)
+        return arena_printf(mem, BYTES_FMT ": its host, " BYTES_FMT ", is unreachable",
+                            BYTES_ARG(name),
+                            BYTES_ARG(node_name(&c->catalog, instance_node(first))));
     if (!count)
         return arena_printf(mem,
                             "no instance of " BYTES_FMT " is running: `kith why " BYTES_FMT

@@ -29,7 +29,7 @@ struct session {
     struct session *next;
     struct execs *all;
     struct ulid id, node;
-    struct ulid instance;   /* zero: its program exits by itself when the instance does */
+    struct ulid instance;   /* zero: the session ends with the instance anyway */
     struct process process; /* kith-run */
     struct source out[2];   /* a terminal has one */
     int in_fd;              /* -1: closed */

@@ -13,14 +13,16 @@
 #include <unistd.h>
 
 /*
- * A file that has content is overwritten only after the whole upload has arrived. It is not renamed over, because it may
- * be a link or a mount. The temporary file is unlinked first, so a killed copy leaves nothing behind.
+ * A file that has content is overwritten only after the whole upload has arrived. The size is checked, because the
+ * input also ends when the daemon exits. The file is not renamed over, because it may be a link or a mount. The
+ * temporary file is unlinked first, so a killed copy leaves nothing behind. The format takes the size and the mode.
  */
-#define RECEIVE_FILE                                                                               \
-    "f=$1; [ -d \"$f\" ] && f=$f/$2; t=$f.kith-cp-$$; "                                            \
-    "if [ -s \"$f\" ] && (umask 077; set -C; true >\"$t\") 2>/dev/null; "                          \
-    "then { rm -f -- \"$t\"; cat >&3 && cat <&4 >\"$f\"; } 3>\"$t\" 4<\"$t\"; "                    \
-    "else cat >\"$f\"; fi"
+#define RECEIVE_FILE                                                                                    \
+    "f=$1; [ -d \"$f\" ] && f=$f/$2; t=$f.kith-cp-$$; "                                                 \
+    "whole() { [ \"$(wc -c)\" -ge %lld ] || { echo 'kith: the upload is incomplete' >&2; false; }; }; " \
+    "if [ -s \"$f\" ] && (umask 077; set -C; true >\"$t\") 2>/dev/null; "                               \
+    "then { rm -f -- \"$t\"; cat >&3 && whole <&4 && cat <&5 >\"$f\"; } 3>\"$t\" 4<\"$t\" 5<\"$t\"; "   \
+    "else cat >\"$f\"; fi && chmod %o -- \"$f\""
 
 struct copy {
     struct kith *k;
@@ -80,7 +82,7 @@ static int copy_in(struct copy *c)
         status = kith_failed("cannot read %s: %s", c->local, strerror(errno));
     } else if (!S_ISDIR(st.st_mode)) {
         const char *script =
-            arena_printf(&c->mem, RECEIVE_FILE " && chmod %o -- \"$f\"", st.st_mode & 0777);
+            arena_printf(&c->mem, RECEIVE_FILE, (long long)st.st_size, st.st_mode & 0777);
 
         status = run_remote(c, script, c->remote, name_of(c, c->local), fd, STDOUT_FILENO);
         status = status ? failed(c, status) : KITH_DONE;

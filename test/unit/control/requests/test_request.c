@@ -187,6 +187,27 @@ static void expect_failure(struct world *w, const char *what, const char *expect
     arena_deinit(&mem);
 }
 
+static void test_an_unreachable_host_is_named_as_the_reason(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec db = world_spec("db", 1, NULL);
+
+    db.data = DATA_KIND_STATE;
+    world_apply(w, 0, &db, 1);
+    world_pass(w, 10 * KITH_SEC);
+    unsigned host = world_host_of(w, "db");
+    struct exec request = {.instance = db.name, .session = {{1}}, .connect = 80};
+
+    world_crash(w, host);
+    world_dead(w, host, (host + 1) % 3);
+    world_pass(w, KITH_SEC);
+    assert_null(world_question(w, (host + 1) % 3, WIRE_EXEC, &request));
+    assert_true(world_refused(
+        w, arena_printf(&w->kept, "its host, %s, is unreachable", w->nodes[host].name)));
+    world_free(w);
+}
+
 static void test_who_is_not_found_is_told_what_there_is(void **state)
 {
     (void)state;
@@ -499,6 +520,7 @@ int main(void)
         cmocka_unit_test(test_every_host_finds_a_process_throughout_a_move),
         cmocka_unit_test(test_a_session_stays_on_its_host_when_its_name_becomes_ambiguous),
         cmocka_unit_test(test_a_request_that_names_a_host_starts_nothing),
+        cmocka_unit_test(test_an_unreachable_host_is_named_as_the_reason),
         cmocka_unit_test(test_who_is_not_found_is_told_what_there_is),
         cmocka_unit_test(test_services_and_instances),
         cmocka_unit_test(test_endpoints_are_the_healthy_ones),
