@@ -5,8 +5,8 @@ There are two kinds of job:
 - A real-time job, such as a test of a real cluster, mostly waits, and fails if it gets no CPU when it needs one.
   Real-time jobs start while the sum of their average CPU use stays below a share of the machine.
 - A batch job, such as a compiler or a simulation, only computes. One runs for each CPU. It has a low priority while
-  real-time jobs remain, and uses what they leave. Then it gets the normal priority, because at a low one any other
-  busy process on the machine would starve it.
+  real-time jobs run or can start, and uses what they leave. Otherwise it has the normal priority, because at a low one
+  any other busy process on the machine would starve it, and with it the jobs that wait for it.
 """
 import contextlib
 import dataclasses
@@ -77,12 +77,13 @@ class Running:
         with contextlib.suppress(OSError), open(f"/proc/{self.process.pid}/autogroup", "w", encoding="ascii") as file:
             file.write(str(nice))
 
-    def restore_priority(self) -> None:
-        if self.low_priority:
-            self.low_priority = False
-            self.set_autogroup_nice(0)
-            with contextlib.suppress(PermissionError, ProcessLookupError):  # it needs CAP_SYS_NICE
-                os.setpriority(os.PRIO_PGRP, self.process.pid, os.nice(0))
+    def set_priority(self, low: bool) -> None:
+        if low != self.low_priority:
+            self.low_priority = low
+            nice = BATCH_NICE if low else 0
+            self.set_autogroup_nice(nice)
+            with contextlib.suppress(PermissionError, ProcessLookupError):  # a higher priority needs CAP_SYS_NICE
+                os.setpriority(os.PRIO_PGRP, self.process.pid, os.nice(0) + nice)
 
     def fileno(self) -> int:
         return self.pidfd
@@ -134,8 +135,9 @@ def in_order(jobs: list[Job]) -> list[Job]:
     return sorted(jobs, key=lambda job: (job.name not in needed, -job.seconds))
 
 
-def has_real_time(waiting: list[Job], running: list[Running]) -> bool:
-    return any(job.real_time for job in waiting) or any(process.job.real_time for process in running)
+def has_real_time(waiting: list[Job], running: list[Running], succeeded: set[str]) -> bool:
+    return (any(job.real_time and succeeded.issuperset(job.after) for job in waiting)
+            or any(process.job.real_time for process in running))
 
 
 def run(jobs: list[Job], cpus: int) -> Iterator[Result]:
@@ -148,7 +150,7 @@ def run(jobs: list[Job], cpus: int) -> Iterator[Result]:
             while job := next_job(waiting, [process.job for process in running], succeeded, cpus):
                 waiting.remove(job)
                 try:
-                    running.append(Running(job, low_priority=not job.real_time and has_real_time(waiting, running)))
+                    running.append(Running(job, low_priority=not job.real_time and has_real_time(waiting, running, succeeded)))
                 except OSError as error:
                     yield Result(job, 1, f"cannot start {job.command[0]}: {error.strerror}")
             if not running:
@@ -159,11 +161,10 @@ def run(jobs: list[Job], cpus: int) -> Iterator[Result]:
                 if result.status == 0:
                     succeeded.add(result.job.name)
                 yield result
+            real_time = has_real_time(waiting, running, succeeded)
             for process in running:
                 process.enforce_timeout()
-            if not has_real_time(waiting, running):
-                for process in running:
-                    process.restore_priority()
+                process.set_priority(low=real_time and not process.job.real_time)
     finally:
         for process in running:  # Ctrl-C does not reach other sessions
             process.signal(signal.SIGINT)

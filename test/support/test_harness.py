@@ -67,9 +67,24 @@ class Scheduler(unittest.TestCase):
         self.assertEqual((result.status, result.output), (3, "one\ntwo\n"))
 
     def test_only_batch_jobs_have_a_low_priority(self):
-        found = results(shell("batch", "nice"), shell("real time", "nice", real_time=True, after=("batch",)))
+        with tempfile.TemporaryDirectory() as directory:
+            real_time = shell("real time", f"nice; until [ -e {directory}/done ]; do sleep 0.05; done", real_time=True)
+            found = results(shell("batch", f"nice; touch {directory}/done"), real_time)
         self.assertEqual(int(found["real time"].output), os.nice(0))
         self.assertEqual(int(found["batch"].output), min(os.nice(0) + scheduler.BATCH_NICE, 19))
+
+    def test_a_build_that_all_real_time_jobs_wait_for_has_the_normal_priority(self):
+        found = results(shell("build", "nice"), shell("real time", real_time=True, after=("build",)))
+        self.assertEqual(int(found["build"].output), os.nice(0))
+
+    def test_a_running_batch_job_yields_once_a_real_time_job_can_start(self):
+        low = min(os.nice(0) + scheduler.BATCH_NICE, 19)
+        with tempfile.TemporaryDirectory() as directory:
+            wait = "until [ -e %s/%s ]; do sleep 0.05; done"
+            build = shell("build", wait % (directory, "started"))
+            batch = shell("batch", f"touch {directory}/started; until [ $(nice) = {low} ]; do sleep 0.05; done; touch {directory}/low")
+            real_time = shell("real time", wait % (directory, "low"), real_time=True, after=("build",))
+            self.assertEqual(results(build, batch, real_time)["batch"].status, 0)
 
     def test_a_batch_job_after_the_last_real_time_job_has_the_normal_priority(self):
         found = results(shell("real time", real_time=True), shell("batch", "nice", after=("real time",)))
