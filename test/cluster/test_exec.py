@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
@@ -142,16 +143,15 @@ def an_interrupted_upload(cluster):
 
 def an_upload_that_ends_early(cluster):
     """Input that ends early, as it does when the instance's daemon exits, does not replace an existing file."""
-    source = os.path.join(cluster.folder, "shrinks")
-    with open(source, "wb") as f:
-        f.truncate(1 << 30)
-    words = [cluster.program("kith"), "-a", cluster.asked.socket, "cp", source, "plain/0:in/file"]
-    with subprocess.Popen(words, stderr=subprocess.PIPE) as process:
-        try:
-            wait("its shell", lambda: any(b"\0in/file\0" in one for one in command_lines()), 30)
-        finally:
-            os.truncate(source, 0)
-        expect("the message", b"incomplete" in process.communicate(timeout=60)[1], True)
+    with tempfile.NamedTemporaryFile() as source:
+        source.truncate(1 << 30)
+        words = [cluster.program("kith"), "-a", cluster.asked.socket, "cp", source.name, "plain/0:in/file"]
+        with subprocess.Popen(words, stderr=subprocess.PIPE) as process:
+            try:
+                wait("its shell", lambda: any(b"\0in/file\0" in one for one in command_lines()), 30)
+            finally:
+                source.truncate(0)
+            expect("the message", b"incomplete" in process.communicate(timeout=60)[1], True)
     expect("the status and the file", (process.returncode, run(cluster, "plain/0", "--", "head", "-c", "9", "in/real")[1]),
            (1, b"new\n"))
 

@@ -55,8 +55,8 @@ static const struct verb verbs[] = {
      "copy files into or out of a running instance",
      "It runs sh and tar in the instance, as its user, and so reaches its volumes too. SERVICE/SLOT names\n"
      "one replica. If the destination is a directory, the copy is put into it. A local directory that\n"
-     "exists is not merged. An upload of one file overwrites an existing file only once it has arrived\n"
-     "completely, if its directory is writable. Until then it needs space for a second copy.\n",
+     "exists is not merged. An upload of one regular file overwrites an existing file only once it has\n"
+     "arrived completely, if its directory is writable. That needs rm, wc and space for a second copy.\n",
      "kith cp -p shop ./dump.sql db:/tmp", kith_cp},
     {"volume rm", "NAME...", 1, CHANGE_NAMES_MAX, 0, "delete volumes and their files",
      "A volume that a service mounts is refused, even if that service is stopped.\n",
