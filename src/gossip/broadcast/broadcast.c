@@ -308,7 +308,7 @@ static void find_gap(struct broadcast *s, struct turn *t, const struct cast_id *
     struct cast_id before = *id;
     for (int i = 0; i < GAP_MAX && (before.seq & UINT32_MAX) > 1; i++) {
         before.seq--;
-        if (was_seen(s, &before))
+        if (!origins_is_gap(&s->origins, &before))
             return;
         miss(s, t, &before, slot, t->now_us + GAP_WAIT);
     }

@@ -7,7 +7,7 @@
 
 struct origin {
     struct ulid id;
-    uint64_t top;                  /* highest number seen */
+    uint64_t first, top;           /* the first number that arrived, and the highest */
     uint64_t seen;                 /* bit i: top - i was */
     struct origin *before, *after; /* who spoke last before it did, and after */
     TREE_ENTRY(origin) by_id;
@@ -55,7 +55,7 @@ static struct origin *add_origin(struct origins *s, const struct cast_id *first)
     if (s->n == ORIGINS_MAX)
         give_up_quietest(s);
     struct origin *o = mem_alloc(sizeof(*o));
-    *o = (struct origin){.id = first->origin, .top = first->seq, .seen = UINT64_MAX};
+    *o = (struct origin){.id = first->origin, .first = first->seq, .top = first->seq, .seen = 1};
     TREE_INSERT(origin_tree, &s->tree, o);
     put_last(s, o);
     s->n++;
@@ -70,7 +70,12 @@ bool origins_seen(const struct origins *s, const struct cast_id *id)
     return o->top - id->seq >= WINDOW || (o->seen >> (o->top - id->seq) & 1);
 }
 
-/* Nothing is missed before the first that is heard of an origin, and of an incarnation all is. */
+bool origins_is_gap(const struct origins *s, const struct cast_id *id)
+{
+    const struct origin *o = find_origin(s, &id->origin);
+    return o && id->seq > o->first && !origins_seen(s, id);
+}
+
 void origins_mark(struct origins *s, const struct cast_id *id)
 {
     struct origin *o = find_origin(s, &id->origin);

@@ -369,6 +369,22 @@ static void in_a_surge_a_loss_is_pulled_but_a_backlog_is_not(void **unused)
     view_deinit(&v);
 }
 
+static void a_broadcast_that_the_first_of_its_origin_overtook_is_still_taken(void **unused)
+{
+    (void)unused;
+    struct view v;
+    in_the_tree(&v);
+    assert_true(view_cast(&v, 6, 2, SEQ(1, 20), 3));
+    assert_true(view_cast(&v, 6, 2, SEQ(1, 19), 3));
+    assert_false(view_cast(&v, 6, 2, SEQ(1, 19), 3));
+    view_wait(&v, 2 * KITH_SEC);
+    assert_int_equal(view_sent(&v, 6, WIRE_GRAFT), 0); /* earlier ones may be long gone */
+    view_have(&v, 8, 2, SEQ(1, 18));
+    view_wait(&v, KITH_SEC);
+    assert_true(view_sent(&v, 8, WIRE_GRAFT) > 0);
+    view_deinit(&v);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -390,6 +406,7 @@ int main(void)
         cmocka_unit_test(what_the_tree_delivers_late_is_not_pulled),
         cmocka_unit_test(in_a_surge_broadcasts_wait_for_others_unless_one_is_urgent),
         cmocka_unit_test(in_a_surge_a_loss_is_pulled_but_a_backlog_is_not),
+        cmocka_unit_test(a_broadcast_that_the_first_of_its_origin_overtook_is_still_taken),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
