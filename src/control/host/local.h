@@ -47,7 +47,8 @@ struct yield {          /* zeroed: it stays */
     uint64_t placement; /* hash of the one that it is about */
     enum yield_step step;
     enum yield_answer answer;
-    bool shown; /* its row says that it yields */
+    bool shown;        /* its row says that it yields */
+    unsigned timeouts; /* of the second confirmation */
     kith_time next_us;
 };
 

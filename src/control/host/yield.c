@@ -90,10 +90,12 @@ bool yield_settle(struct context *c, struct turn *t, struct local *i, const stru
         return true;
     take_answer(c, t, i);
     if (t->now_us >= y->next_us) {
-        if (y->step == YIELD_ASKS_AGAIN) /* and had no answer */
+        if (y->step == YIELD_ASKS_AGAIN) { /* and had no answer */
             show(c, t, i, false);
+            y->timeouts += y->timeouts < YIELD_DOUBLINGS_MAX;
+        }
         y->step = y->step == YIELD_LEAVES ? YIELD_ASKS_AGAIN : YIELD_ASKS;
-        y->next_us = t->now_us + YIELD_AGAIN;
+        y->next_us = t->now_us + (YIELD_AGAIN << y->timeouts);
         ask(c, t, i, p);
     }
     *at_us = kith_time_min(*at_us, y->next_us);

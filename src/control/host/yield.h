@@ -19,6 +19,9 @@ struct lost;
 
 #define YIELD_AFTER (1 * KITH_SEC) /* out of lookups before it is told to end */
 #define YIELD_AGAIN (1 * KITH_SEC) /* the other host is asked again */
+/* That time doubles whenever the second confirmation times out. A slow host would otherwise never confirm in time, and
+ * the instance would leave and enter the lookups forever, which adds to the load of all hosts. */
+#define YIELD_DOUBLINGS_MAX 5
 
 /* For an instance whose process is up, and the placement of its slot, which names another one on another host. True: it
  * is to end now. `at_us` is lowered to when to ask again. */

@@ -212,7 +212,7 @@ static void take_reply(struct node *n, const struct effect *e)
         struct pending p = {
             .kind = PENDING_FRAME, .from = n->index, .payload = keep(e->reply.frame)};
 
-        world_later(w, (unsigned)e->reply.route - 1, LATENCY, p);
+        world_later(w, (unsigned)e->reply.route - 1, LATENCY + w->reply_delay_us, p);
         return;
     }
     w->reply_kind = frame.envelope.kind;
