@@ -11,7 +11,7 @@ static bool is_first_start(const struct instance_row *i)
            ulid_is_zero(&i->unreached);
 }
 
-bool pacing_is_routine(const struct row *row)
+static bool is_routine_instance(const struct row *row)
 {
     struct instance_row instance;
     struct arena mem = {0};
@@ -26,24 +26,46 @@ bool pacing_is_routine(const struct row *row)
     return routine;
 }
 
+static bool precedes_starts(const struct row *row)
+{
+    return !row_is_tombstone(row) &&
+           (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC ||
+            row->table == TABLE_ID_COUNT || row->table == TABLE_ID_PLACEMENT);
+}
+
+struct paced_row pacing_classify(const struct row *row)
+{
+    bool starts = is_routine_instance(row);
+
+    return (struct paced_row){.routine = starts || row->table == TABLE_ID_COORD,
+                              .of_start = starts || precedes_starts(row)};
+}
+
 void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_time now_us)
 {
     static const struct token_rate calm = {PACING_SURGE_ROWS, PACING_SURGE_ROWS};
 
+    if (row.own && !p->has_own)
+        p->own_since_us = now_us;
     p->has_own = p->has_own || row.own;
     p->urgent = p->urgent || row.moved_member || (row.own && !row.routine);
     p->must_store = p->must_store || !row.routine;
-    if (!(row.routine || row.placement) || members < PACING_SURGE_MEMBERS ||
-        token_bucket_take(&p->rows, calm, now_us, 1, /* reserve_permille= */ 0))
+    if (!row.of_start || members < PACING_SURGE_MEMBERS)
         return;
-    p->surge_until_us = now_us + PACING_SURGE_LASTS;
-    p->interval_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_MAX);
+    if (!token_bucket_take(&p->rows, calm, now_us, 1, /* reserve_permille= */ 0)) {
+        p->resumable_until_us = now_us + PACING_SURGE_RESUMES;
+        p->interval_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_MAX);
+    }
+    if (row.own || !row.routine)
+        pacing_prolong(p, now_us);
+    else if (now_us < p->resumable_until_us)
+        p->surge_until_us = now_us + PACING_SURGE_LASTS;
 }
 
 void pacing_prolong(struct pacing *p, kith_time now_us)
 {
-    if (now_us < p->surge_until_us)
-        p->surge_until_us = now_us + PACING_SURGE_LASTS;
+    if (now_us < p->resumable_until_us)
+        p->surge_until_us = p->changing_until_us = now_us + PACING_SURGE_LASTS;
 }
 
 void pacing_see_effects(struct pacing *p, const struct effects *effects, uint64_t token)
@@ -63,25 +85,33 @@ void pacing_hurry(struct pacing *p)
     p->urgent = true;
 }
 
+static kith_time push_due_us(const struct pacing *p)
+{
+    return kith_time_min(p->own_since_us + p->interval_us, p->changing_until_us);
+}
+
+static kith_time store_due_us(const struct pacing *p)
+{
+    return kith_time_min(p->stored_us + kith_time_min(p->interval_us, PACING_STORE_MAX),
+                         p->surge_until_us);
+}
+
 enum pacing_action pacing_decide(struct pacing *p, bool unstored, kith_time now_us)
 {
-    /* Storing the rows of others costs no broadcast, so it does not delay the first own row. */
-    kith_time last_us = p->has_own ? p->pushed_us : p->stored_us;
-    kith_time due_us = kith_time_min(last_us + p->interval_us, p->surge_until_us);
-    bool must_store = p->must_store;
+    bool push = p->urgent || now_us >= (p->has_own ? push_due_us(p) : store_due_us(p));
+    bool store = push || p->must_store || (unstored && now_us >= store_due_us(p));
 
-    p->must_store = false;
-    if (!p->urgent && now_us < due_us) {
-        p->due_us = p->has_own || unstored ? due_us : 0;
-        return must_store ? PACING_STORE : PACING_WAIT;
-    }
-    if (unstored)
+    if (store && unstored)
         p->stored_us = now_us;
-    if (p->has_own)
-        p->pushed_us = now_us;
-    p->has_own = p->urgent = false;
-    p->due_us = 0;
-    return PACING_PUSH_AND_STORE;
+    p->has_own = p->has_own && !push;
+    p->urgent = p->must_store = false;
+    kith_time due_us = kith_time_min(p->has_own ? push_due_us(p) : KITH_NEVER,
+                                     unstored && !store ? store_due_us(p) : KITH_NEVER);
+
+    p->due_us = due_us == KITH_NEVER ? 0 : due_us;
+    if (push)
+        return PACING_PUSH_AND_STORE;
+    return store ? PACING_STORE : PACING_WAIT;
 }
 
 void pacing_suspend(struct pacing *p)

@@ -463,11 +463,10 @@ static void dispatch(struct peer *p, struct turn *t, const struct event *event, 
 
 static void pace_row(struct peer *p, struct turn *t, const struct row *row, bool moved)
 {
-    struct paced_row paced = {.routine = pacing_is_routine(row),
-                              .placement = row->table == TABLE_ID_PLACEMENT,
-                              .own = ulid_equal(&row->origin, &p->post.self),
-                              .moved_member = moved};
+    struct paced_row paced = pacing_classify(row);
 
+    paced.own = ulid_equal(&row->origin, &p->post.self);
+    paced.moved_member = moved;
     pacing_add(&p->pacing, paced, members_alive(p->members), t->now_us);
     if (!paced.routine)
         gossip_forward_now(p->gossip, t->now_us);

@@ -155,9 +155,11 @@ kith_time vacancy_unheard_wait(const struct place *p, kith_time age_us, kith_tim
 {
     if (age_us < VACANCY_UNHEARD)
         return kith_time_min(VACANCY_UNHEARD - age_us, VACANCY_UNHEARD);
-    if (now_us >= p->surge_until_us || age_us >= VACANCY_UNHEARD_SURGE)
+    kith_time until_us = p->surge_until_us == 0 ? 0 : p->surge_until_us + VACANCY_UNHEARD;
+
+    if (now_us >= until_us || age_us >= VACANCY_UNHEARD_SURGE)
         return 0;
-    return kith_time_min(VACANCY_UNHEARD_SURGE - age_us, p->surge_until_us - now_us);
+    return kith_time_min(VACANCY_UNHEARD_SURGE - age_us, until_us - now_us);
 }
 
 /* Its host lives, and has said nothing of it for long: a disk that takes no writes keeps all that it would say. */

@@ -13,8 +13,8 @@
  *                   left alone for a period that doubles each time this host has replaced a decision for the slot
  *   none runs       if W's host is alive, it starts W. If it refused W, failed to run it, or gives it up: free
  *                   immediately. If it reports nothing about W: free after VACANCY_UNHEARD. During a surge of
- *                   starts its report may only be late, and placing W again would add to the load: free after
- *                   VACANCY_UNHEARD_SURGE
+ *                   starts its report may only be late, and placing W again would add to the load: free
+ *                   VACANCY_UNHEARD after the surge's end, and at the latest after VACANCY_UNHEARD_SURGE
  *   W's host left   free immediately
  *   W's host is silent (lost.h probes it):
  *     W's port accepts     not free: W serves, and only its daemon is down. The placement then records that, unless

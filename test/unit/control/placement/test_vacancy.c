@@ -115,7 +115,8 @@ static void test_a_late_report_is_awaited_until_the_surge_ends_or_the_limit(void
         unsigned sees;
         struct world *w = with_a_still_host(surges_us[k], &sees);
 
-        world_pass(w, kith_time_min(surges_us[k], VACANCY_UNHEARD_SURGE) - KITH_SEC);
+        world_pass(w,
+                   kith_time_min(surges_us[k] + VACANCY_UNHEARD, VACANCY_UNHEARD_SURGE) - KITH_SEC);
         assert_true(world_healthy(w, sees, "s0") < 6);
         world_until(w, world_healthy(w, sees, "s0") == 6, 15 * KITH_SEC);
         world_free(w);
@@ -561,6 +562,22 @@ static void test_a_slot_that_is_wanted_again_keeps_what_runs(void **state)
     world_free(w);
 }
 
+static void test_a_second_instance_of_a_slot_stops_although_responses_are_slow(void **state)
+{
+    (void)state;
+    for (kith_time delay_us = 0; delay_us <= 10 * KITH_SEC; delay_us += 700 * KITH_MS) {
+        struct world *w = busy(3, NULL);
+
+        world_isolate(w, 2);
+        world_until(w, world_running(w, "s0") > 3, 2 * KITH_MIN);
+        world_pass(w, 10 * KITH_SEC);
+        w->reply_delay_us = delay_us;
+        heal_all(w);
+        world_until(w, world_running(w, "s0") == 3, 2 * KITH_MIN);
+        world_free(w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -586,6 +603,7 @@ int main(void)
         cmocka_unit_test(test_who_yields_is_out_of_look_ups_first),
         cmocka_unit_test(test_who_never_listened_is_not_gone_for_that),
         cmocka_unit_test(test_a_slot_that_is_wanted_again_keeps_what_runs),
+        cmocka_unit_test(test_a_second_instance_of_a_slot_stops_although_responses_are_slow),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
