@@ -255,6 +255,11 @@ static bool is_busy(struct sync *s, struct turn *t)
     return changed && s->put_off++ < 6;
 }
 
+void sync_saw_equal_digest(struct sync *s)
+{
+    s->saw_equal = true;
+}
+
 static void regular(struct sync *s, struct turn *t)
 {
     kith_time every_us = s->rarely ? SYNC_EVERY_RARE : SYNC_EVERY;
@@ -263,8 +268,12 @@ static void regular(struct sync *s, struct turn *t)
         s->next_us = t->now_us + SYNC_QUIET;
         return;
     }
-    if (s->next_us != 0)
+    bool skip = s->rarely && s->caught_up && s->saw_equal && s->skipped < SYNC_SKIPS_MAX;
+
+    if (s->next_us != 0 && !skip)
         compare_with_somebody(s, t);
+    s->skipped = skip ? s->skipped + 1 : 0;
+    s->saw_equal = false;
     s->put_off = 0;
     s->next_us = t->now_us + rng_between(t->rng, every_us / 2, every_us * 3 / 2);
 }

@@ -31,6 +31,7 @@
 #define SYNC_EVERY         (2 * KITH_SEC)
 #define SYNC_EVERY_RARE    (30 * KITH_SEC)
 #define SYNC_QUIET         (3 * KITH_SEC)
+#define SYNC_SKIPS_MAX     9u
 #define SYNC_SESSIONS_RARE 2u
 #define SYNC_TIMEOUT       (3 * KITH_SEC)
 #define SYNC_TRIES         3u
@@ -53,6 +54,10 @@ bool sync_receive(struct sync *s, struct turn *t,
  * SYNC_QUIET, six times at most; and SYNC_SESSIONS_RARE sessions are enough. Neighbours and observers tell
  * their digests anyway and name whom to compare with. */
 void sync_rarely(struct sync *s, bool rarely);
+/* A neighbour has reported this peer's digest. If comparisons are rare and this peer has caught up, the next regular
+ * one is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours connect all peers, so a row that this peer lacks
+ * makes some pair of neighbours differ, and they repair it. */
+void sync_saw_equal_digest(struct sync *s);
 void sync_time(struct sync *s, struct turn *t);
 kith_time sync_deadline(const struct sync *s);
 /* Whether this peer has completed a comparison since its start, and so has all rows that another peer had. A request

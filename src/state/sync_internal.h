@@ -62,6 +62,8 @@ struct sync {
     bool caught_up;
     uint64_t digest;  /* when a regular comparison was due last */
     uint32_t put_off; /* so often, since rows were changing */
+    bool saw_equal;   /* since the previous regular comparison was due */
+    uint32_t skipped; /* regular comparisons in a row */
     struct sync_counts counts;
 };
 

@@ -9,6 +9,8 @@
 #define TICK KITH_SEC
 /* Pings without a sign of life after which a link ends. */
 #define PINGS_MAX 3
+/* Fewer round trips may all have been delayed. */
+#define TRIPS_BEFORE_SKIP 3
 /* Whoever refused a near place is asked again then. */
 #define REFUSED_FOR KITH_MIN
 
@@ -260,22 +262,43 @@ static bool is_young(const struct neighbours *n, const struct turn *t)
     return t->now_us - n->started_us < NEIGHBOURS_YOUNG;
 }
 
-static void fill(struct neighbours *n, struct turn *t)
+/* Of the random ones; -1: none. */
+static int nearest_random(const struct neighbours *n)
+{
+    int best = -1;
+    for (int i = 0; i < NEIGHBOURS_MAX; i++) {
+        if (neighbours_has(n, i) && !n->slots[i].near &&
+            (best < 0 || neighbours_rtt_us(n, i) < neighbours_rtt_us(n, best)))
+            best = i;
+    }
+    return best;
+}
+
+static void fill_near(struct neighbours *n, struct turn *t)
 {
     size_t near = neighbours_near(n) + count_asks(n, true);
-    size_t random = neighbours_count(n) - neighbours_near(n) + count_asks(n, false);
     for (; near < NEIGHBOURS_NEAR && t->now_us >= n->near_ask_us; near++) {
         const struct nearby_entry *c = best_candidate(n, t->now_us);
         if (!c)
             break;
+        int linked = nearest_random(n);
+        if (linked >= 0 && !scout_nearer(c->rtt_us, neighbours_rtt_us(n, linked))) {
+            n->slots[linked].near = true; /* a new link would cost four connections for no gain */
+            continue;
+        }
         struct ulid id = c->id;
         nearby_not_until(&n->nearby, &id, t->now_us + REFUSED_FOR);
         ask(n, t, &id, true, c->rtt_us);
         n->near_ask_us = t->now_us + (is_young(n, t) ? 0 : NEIGHBOURS_NEAR_ASK);
     }
+}
+
+static void fill(struct neighbours *n, struct turn *t)
+{
+    fill_near(n, t);
     /* While nobody near is known, random ones keep the places. Half of those that lack are asked: when all
      * look at once, the others ask this peer. */
-    size_t have = near + random,
+    size_t have = neighbours_count(n) + count_asks(n, true) + count_asks(n, false),
            asks = have < NEIGHBOURS_WANTED ? (NEIGHBOURS_WANTED - have + 1) / 2 : 0;
     for (; asks > 0; asks--) {
         const struct member *m = draw(n, t);
@@ -365,7 +388,8 @@ static void explore(struct neighbours *n, struct turn *t)
 void neighbours_start(struct neighbours *n, struct turn *t)
 {
     n->on = true;
-    n->started_us = n->ping_us = n->explore_us = t->now_us;
+    n->started_us = n->ping_us = t->now_us;
+    n->near_ask_us = n->explore_us = t->now_us + NEIGHBOURS_NEAR_FIRST;
     neighbours_look_by(n, t->now_us);
 }
 
@@ -427,6 +451,12 @@ void neighbours_awake(struct neighbours *n, kith_time now_us)
     neighbours_look_by(n, now_us);
 }
 
+/* A skipped round still counts as a ping, so a silent link ends no later. */
+static bool can_skip_ping(const struct neighbour *s)
+{
+    return s->agrees && s->again_us == KITH_NEVER && s->trips >= TRIPS_BEFORE_SKIP;
+}
+
 static void ping_all(struct neighbours *n, struct turn *t)
 {
     bool due = t->now_us >= n->ping_us;
@@ -436,12 +466,13 @@ static void ping_all(struct neighbours *n, struct turn *t)
         struct neighbour *s = &n->slots[i];
         if (!neighbours_has(n, i) || (!due && s->again_us > t->now_us))
             continue;
+        bool skip = due && can_skip_ping(s);
         s->again_us = KITH_NEVER;
-        if (due && s->pings++ == PINGS_MAX) {
+        s->agrees = false;
+        if (due && s->pings++ == PINGS_MAX)
             neighbours_end(n, t, i);
-            continue;
-        }
-        ping(n, t, &s->id, true);
+        else if (!skip)
+            ping(n, t, &s->id, true);
     }
 }
 
@@ -629,8 +660,10 @@ static void compare_digests(struct neighbours *n, struct turn *t, struct neighbo
     bool quiet = !surging && here == s->digest_here && there == s->digest_there;
     s->digest_here = here;
     s->digest_there = there;
-    if (here == there) {
+    s->agrees = here == there;
+    if (s->agrees) {
         s->differed = 0;
+        sync_saw_equal_digest(n->core->sync);
         return;
     }
     s->differed++;

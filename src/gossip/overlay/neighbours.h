@@ -12,7 +12,7 @@
  *
  * A link is established when the other peer accepts the request. Both ping it every NEIGHBOURS_PING, and close it after
  * three consecutive pings without a sign of life, or if the other side does not have the link. Responses carry a digest
- * of all rows: if two idle neighbours differ, they repair.
+ * of all rows: if two idle neighbours differ, they repair. After a response with an equal digest, one ping is skipped.
  *
  * Limits: NEIGHBOURS_MAX links, NEIGHBOURS_ASKS requests in flight, NEARBY_MAX candidates. A peer that accepted more
  * than NEIGHBOURS_WANTED + 1 links because others needed them closes the surplus later, since the cost of a broadcast
@@ -35,6 +35,9 @@
 /* What is regular waits so long for the next thing that wakes the peer anyway: its probes do each second. */
 #define NEIGHBOURS_SLACK    KITH_SEC
 #define NEIGHBOURS_NEAR_ASK (15 * KITH_SEC)
+/* The search for near members begins when the first links have been pinged twice. The first round trip includes a
+ * handshake, and the load of all hosts that start together. */
+#define NEIGHBOURS_NEAR_FIRST (NEIGHBOURS_PING + NEIGHBOURS_SLACK + KITH_SEC)
 /* At first it looks around faster. */
 #define NEIGHBOURS_YOUNG         (30 * KITH_SEC)
 #define NEIGHBOURS_EXPLORE_YOUNG (4 * KITH_SEC)
@@ -52,6 +55,7 @@ struct neighbour {
     uint64_t route;                     /* on which its last ping came; 0: none did */
     kith_time again_us;                 /* to be pinged before its turn; KITH_NEVER */
     uint64_t digest_there, digest_here; /* as at its last answer */
+    bool agrees;                        /* its response to the latest ping had this peer's digest */
     uint32_t differed;                  /* answers in a row with another digest than ours */
 };
 

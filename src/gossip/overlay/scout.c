@@ -1,6 +1,6 @@
 #include "gossip/overlay/scout.h"
 
-#define NEARER_US (500 * KITH_US)
+#define NEARER_US (2 * KITH_MS)
 
 bool scout_nearer(kith_time rtt_us, kith_time than_us)
 {
@@ -44,6 +44,8 @@ const struct ulid *scout_look(struct nearby *n, const struct core *core, struct 
     uint32_t known = core->trips_n < CORE_TRIPS ? core->trips_n : CORE_TRIPS;
     for (uint32_t i = 0; i < known; i++)
         nearby_learn(n, &core->trips[i].id, core->trips[i].rtt_us);
+    if (far_us <= NEARER_US)
+        return NULL;
     draw(n, core, t, except, except_n, far_us);
     while ((c = nearby_to_measure(n, except, except_n)) != NULL) {
         kith_time rtt_us =

@@ -13,8 +13,8 @@
 
 #define SCOUT_DRAWN 32
 
-/* Nearer by a fifth, and by half a millisecond: else links would change for nothing. Nobody is nearer than one
- * that is not measured, 0. */
+/* Nearer by a fifth, and by 2 ms: round trips in one data center differ by that much with the load of the hosts.
+ * Nobody is nearer than one that is not measured, 0. */
 bool scout_nearer(kith_time rtt_us, kith_time than_us);
 
 /* Whom to ping now to measure it: none of `except`, and by all that is known nearer than far_us. NULL: nobody.

@@ -206,6 +206,13 @@ void view_ping(struct view *v, unsigned from)
     receive(v, from, WIRE_LINK_PING);
 }
 
+void view_pong(struct view *v, unsigned from, uint64_t digest)
+{
+    struct link_pong pong = {.sent_us = v->turn.now_us - KITH_MS, .linked = true, .digest = digest};
+    link_pong_encode(&v->payload, &pong);
+    receive(v, from, WIRE_LINK_PONG);
+}
+
 void view_wait(struct view *v, kith_time for_us)
 {
     kith_time until = v->turn.now_us + for_us;

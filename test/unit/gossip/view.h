@@ -44,6 +44,7 @@ bool view_cast(struct view *v, unsigned from, unsigned origin, uint64_t seq, uin
 void view_have(struct view *v, unsigned from, unsigned origin, uint64_t seq);
 void view_graft(struct view *v, unsigned from, unsigned origin, uint64_t seq);
 void view_ping(struct view *v, unsigned from);
+void view_pong(struct view *v, unsigned from, uint64_t digest); /* after a round trip of 1 ms */
 /* Time passes. */
 void view_wait(struct view *v, kith_time for_us);
 

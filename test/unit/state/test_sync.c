@@ -582,6 +582,33 @@ static void nobody_to_talk_to_is_no_trouble(void **unused)
     pipes_deinit(&p);
 }
 
+/* Sessions that peer 1 starts in 30 minutes. */
+static uint64_t rare_comparisons(bool sees_equal_digests)
+{
+    struct pipes p;
+
+    pipes_init(&p, 2, 1);
+    sync_rarely(p.peers[0].sync, true);
+    for (unsigned second = 0; second < 1800; second++) {
+        if (sees_equal_digests)
+            sync_saw_equal_digest(p.peers[0].sync);
+        run_for(&p, KITH_SEC);
+        if (second == 2 * SYNC_EVERY_RARE / KITH_SEC)
+            assert_true(sync_has_caught_up(p.peers[0].sync));
+    }
+    uint64_t started = sync_counts(p.peers[0].sync)->started;
+
+    pipes_deinit(&p);
+    return started;
+}
+
+static void equal_digests_save_most_rare_comparisons_but_not_the_first(void **unused)
+{
+    (void)unused;
+    assert_in_range(rare_comparisons(false), 50, 70);
+    assert_in_range(rare_comparisons(true), 5, 8);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -606,6 +633,7 @@ int main(void)
         cmocka_unit_test(answers_that_make_no_sense_end_the_session),
         cmocka_unit_test(answers_that_make_no_progress_end_the_session),
         cmocka_unit_test(nobody_to_talk_to_is_no_trouble),
+        cmocka_unit_test(equal_digests_save_most_rare_comparisons_but_not_the_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -55,12 +55,77 @@ static void a_near_one_in_use_becomes_a_random_one(void **unused)
     view_deinit(&v);
 }
 
+#define CANDIDATE 9
+
+/* How often it asks a candidate that is 1 ms away, if all its links have this round trip. */
+static size_t asks_of_a_candidate(kith_time rtt_us, kith_time after_us, size_t *ret_near)
+{
+    struct view v;
+    struct ulid candidate = view_id(CANDIDATE);
+    view_init(&v, 1);
+    neighbours_start(&v.links, &v.turn);
+    for (unsigned i = 0; i < NEIGHBOURS_WANTED; i++)
+        view_link(&v, 2 + i, rtt_us);
+    nearby_learn(&v.links.nearby, &candidate, KITH_MS);
+    v.turn.now_us += after_us;
+    neighbours_time(&v.links, &v.turn);
+    size_t asks = view_sent(&v, CANDIDATE, WIRE_LINK_ASK);
+    *ret_near = neighbours_near(&v.links);
+    view_deinit(&v);
+    return asks;
+}
+
+static void a_candidate_is_asked_only_if_it_is_nearer_than_the_measured_links(void **unused)
+{
+    (void)unused;
+    size_t near;
+    assert_int_equal(asks_of_a_candidate(50 * KITH_MS, NEIGHBOURS_NEAR_FIRST, &near), 1);
+    assert_int_equal(asks_of_a_candidate(50 * KITH_MS, NEIGHBOURS_NEAR_FIRST - 1, &near), 0);
+    assert_int_equal(asks_of_a_candidate(2 * KITH_MS, NEIGHBOURS_NEAR_FIRST, &near), 0);
+    assert_int_equal(near, NEIGHBOURS_NEAR);
+}
+
+static size_t pings_of_a_round(struct view *v)
+{
+    view_forget(v);
+    v->turn.now_us += NEIGHBOURS_PING;
+    neighbours_time(&v->links, &v->turn);
+    return view_sent(v, 2, WIRE_LINK_PING);
+}
+
+static void an_equal_digest_saves_one_ping_but_does_not_delay_the_end_of_a_link(void **unused)
+{
+    (void)unused;
+    struct view v;
+    struct ulid id = view_id(2);
+    view_init(&v, 1);
+    v.core.sync = sync_new(v.members);
+    int slot = view_link(&v, 2, KITH_MS);
+    assert_int_equal(pings_of_a_round(&v), 1);
+    view_pong(&v, 2, state_digest(v.state));
+    assert_int_equal(pings_of_a_round(&v), 1); /* too few round trips */
+    view_pong(&v, 2, state_digest(v.state) + 1);
+    assert_int_equal(pings_of_a_round(&v), 1);
+    view_pong(&v, 2, state_digest(v.state));
+    neighbours_heard(&v.links, &id, v.turn.now_us);
+    assert_int_equal(pings_of_a_round(&v), 0);
+    assert_int_equal(pings_of_a_round(&v), 1);
+    assert_int_equal(pings_of_a_round(&v), 1);
+    assert_true(neighbours_has(&v.links, slot));
+    assert_int_equal(pings_of_a_round(&v), 0);
+    assert_false(neighbours_has(&v.links, slot));
+    sync_free(v.core.sync);
+    view_deinit(&v);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(of_a_surplus_those_end_that_the_tree_does_not_take),
         cmocka_unit_test(when_all_are_in_use_the_surplus_ends_all_the_same),
         cmocka_unit_test(a_near_one_in_use_becomes_a_random_one),
+        cmocka_unit_test(a_candidate_is_asked_only_if_it_is_nearer_than_the_measured_links),
+        cmocka_unit_test(an_equal_digest_saves_one_ping_but_does_not_delay_the_end_of_a_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,13 +74,26 @@ static void what_the_detector_measured_costs_no_ping(void **unused)
     view_deinit(&v);
 }
 
-static void nearer_is_by_a_fifth_and_half_a_millisecond(void **unused)
+static void nearer_is_by_a_fifth_and_two_milliseconds(void **unused)
 {
     (void)unused;
     assert_true(scout_nearer(7900, 10000));
     assert_false(scout_nearer(8100, 10000));
-    assert_false(scout_nearer(600, 1000));
+    assert_false(scout_nearer(600, 2500));
     assert_false(scout_nearer(0, 10000));
+}
+
+static void nobody_is_measured_if_nobody_can_be_nearer(void **unused)
+{
+    (void)unused;
+    struct view v;
+    struct nearby n = {0};
+    struct ulid heard_of = view_id(5);
+    view_init(&v, ONE);
+    nearby_learn(&n, &heard_of, 0);
+    assert_null(look(&v, &n, 2 * KITH_MS));
+    assert_non_null(look(&v, &n, 3 * KITH_MS));
+    view_deinit(&v);
 }
 
 int main(void)
@@ -90,7 +103,8 @@ int main(void)
         cmocka_unit_test(who_is_too_far_away_by_its_place_is_left_in_peace),
         cmocka_unit_test(without_places_whoever_was_heard_of_is_measured),
         cmocka_unit_test(what_the_detector_measured_costs_no_ping),
-        cmocka_unit_test(nearer_is_by_a_fifth_and_half_a_millisecond),
+        cmocka_unit_test(nearer_is_by_a_fifth_and_two_milliseconds),
+        cmocka_unit_test(nobody_is_measured_if_nobody_can_be_nearer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
