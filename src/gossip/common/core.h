@@ -84,8 +84,9 @@ struct core {
     bool member;          /* in a cluster: its keys are known, its own row is written */
     bool leaving;         /* said goodbye */
     kith_time settles_us; /* let in just now: makes no connections that are to stand before; 0 */
-    struct buf host;      /* URI of whoever let it in, to whom it tells what it hears until then */
-    bool by_host;         /* this step's frame came from there */
+    kith_time settles_latest_us;
+    struct buf host; /* URI of whoever let it in, to whom it tells what it hears until then */
+    bool by_host;    /* this step's frame came from there */
     struct newcomers guests;
     struct first_start first_start; /* membership/first_start.h */
     uint64_t store;                 /* member_row.store */

@@ -15,8 +15,10 @@
 #define NEWCOMERS_MAX 128
 /* A guest hears for so long: it has settled, and what came meanwhile was compared. */
 #define NEWCOMERS_STAY (5 * KITH_SEC)
-/* A newcomer makes no connections that are to stand before this time has passed. */
+/* A newcomer opens no lasting connections until its seed has reported no change of members for this time. */
 #define NEWCOMERS_SETTLE (400 * KITH_MS)
+/* It waits no longer than this after its admission. */
+#define NEWCOMERS_SETTLE_MAX (1200 * KITH_MS)
 
 struct newcomers {
     struct {

@@ -372,6 +372,10 @@ static void meet_later(struct detect *d, struct turn *t)
 static void meet(struct detect *d, struct turn *t)
 {
     d->meets = false;
+    if (t->now_us < d->core->settles_us) {
+        meet_later(d, t);
+        return;
+    }
     for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
         if (w->subject && w->probes == 0)
             detect_probe(d, t, w);

@@ -26,8 +26,7 @@ struct joiner {
     bool can_ask;        /* has what a hello needs */
     struct ulid greeted; /* by whom, not yet compared with; zero */
     bool arrived;        /* that one, core->host, is not yet told of this peer */
-    kith_time compare_us;
-    kith_time alone_us; /* no seed has answered since the start: to be said then */
+    kith_time alone_us;  /* no seed has answered since the start: to be said then */
 };
 
 struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
@@ -331,12 +330,19 @@ static void follow_up(struct joiner *j, const struct turn *t, const struct incom
     struct core *c = j->core;
     if (members_alive(c->members) <= 1) {
         c->settles_us = t->now_us + NEWCOMERS_SETTLE;
+        c->settles_latest_us = t->now_us + NEWCOMERS_SETTLE_MAX;
         buf_reset(&c->host);
         buf_append(&c->host, in->from.data, in->from.len);
     }
     j->greeted = in->who.id;
     j->arrived = true;
-    j->compare_us = c->settles_us > t->now_us ? c->settles_us + COMPARE_LATER : t->now_us;
+}
+
+static kith_time compare_at_us(const struct joiner *j)
+{
+    if (ulid_is_zero(&j->greeted))
+        return KITH_NEVER;
+    return j->core->settles_us == 0 ? 0 : j->core->settles_us + COMPARE_LATER;
 }
 
 static void accepted(struct joiner *j, struct turn *t, const struct incoming *in)
@@ -402,8 +408,17 @@ void joiner_met(struct joiner *j, struct turn *t, const struct envelope *own)
     first_start_review(j->core, t, &j->seeds);
 }
 
+/* Other hosts are still joining: their handshakes go first. */
+static void settle_later(struct core *c, kith_time now_us)
+{
+    if (now_us < c->settles_us)
+        c->settles_us = kith_time_min(now_us + NEWCOMERS_SETTLE, c->settles_latest_us);
+}
+
 void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member)
 {
+    if (member && j->core->by_host)
+        settle_later(j->core, t->now_us);
     if (j->core->first_start.stage == FIRST_START_OVER)
         return;
     first_start_review(j->core, t, &j->seeds);
@@ -470,7 +485,7 @@ void joiner_time(struct joiner *j, struct turn *t)
         say_alone(j, t);
     if (j->arrived)
         arrive(j, t);
-    if (!ulid_is_zero(&j->greeted) && j->compare_us <= t->now_us) {
+    if (t->now_us >= compare_at_us(j)) {
         struct bytes uri = core_uri(j->core, &j->greeted, ADDR_ROLE_BULK);
         if (uri.len > 0)
             sync_with(j->core->sync, t, uri);
@@ -484,11 +499,9 @@ void joiner_time(struct joiner *j, struct turn *t)
 
 kith_time joiner_deadline(const struct joiner *j)
 {
-    kith_time at_us = KITH_NEVER;
+    kith_time at_us = compare_at_us(j);
     if (j->arrived)
         return 0;
-    if (!ulid_is_zero(&j->greeted))
-        at_us = j->compare_us;
     if (j->can_ask && !j->core->leaving)
         at_us = kith_time_min(at_us, seeds_deadline(&j->seeds));
     return kith_time_min(at_us, j->alone_us);

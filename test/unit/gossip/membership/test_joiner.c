@@ -1,4 +1,5 @@
 #include "cluster.h"
+#include "gossip/common/newcomers.h"
 #include "gossip/membership/seeds.h"
 #include "test.h"
 
@@ -303,6 +304,36 @@ static void a_large_cluster_does_not_flood_a_seed_that_returns(void **unused)
     cluster_free(c);
 }
 
+/* The time from the start of node 1 until its first probe, while so many others join 200 ms apart. */
+static kith_time first_probe_us(size_t followers)
+{
+    struct cluster *c = cluster_new(2 + followers);
+    for (size_t i = 1; i < c->n; i++) {
+        node_token(c, i, /* founder= */ false, cluster_wall(c) + KITH_HOUR);
+        node_seeds(c, i, "0");
+    }
+    node_seeds(c, 0, "");
+    node_start(c, 0);
+    cluster_run(c, KITH_SEC);
+    kith_time begin_us = c->now_us;
+    node_start(c, 1);
+    for (size_t step = 1; step < 300 && node_count(c, 1, "probes_sent") == 0; step++) {
+        cluster_run(c, 10 * KITH_MS);
+        if (step % 20 == 0 && step / 20 <= followers)
+            node_start(c, 1 + step / 20);
+    }
+    kith_time took_us = c->now_us - begin_us;
+    cluster_free(c);
+    return took_us;
+}
+
+static void a_newcomer_waits_with_its_connections_while_others_join(void **unused)
+{
+    (void)unused;
+    assert_in_range(first_probe_us(0), NEWCOMERS_SETTLE, NEWCOMERS_SETTLE + 400 * KITH_MS);
+    assert_in_range(first_probe_us(12), NEWCOMERS_SETTLE_MAX, NEWCOMERS_SETTLE_MAX + 400 * KITH_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -321,6 +352,7 @@ int main(void)
         cmocka_unit_test(seeds_may_all_be_down_and_come_back),
         cmocka_unit_test(a_large_cluster_does_not_flood_a_seed_that_returns),
         cmocka_unit_test(joining_gets_through_loss),
+        cmocka_unit_test(a_newcomer_waits_with_its_connections_while_others_join),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
