@@ -50,6 +50,7 @@ struct loop {
     uint64_t rows;     /* given since the heap was, */
     uint64_t quiet;    /* and `given` when that was looked at */
     unsigned still;    /* samples since then in which it did not change */
+    kith_time text_pages_us;   /* code pages are not released again before this */
     uint64_t most_connections; /* since the heap was trimmed */
     bool counts_wanted;        /* the machine asked what is counted here */
     bool ended;
@@ -508,8 +509,10 @@ static void give_back(struct loop *l)
     bool quiet = l->quiet == l->given && !is_writing(l);
     l->quiet = l->given;
     l->still = quiet ? l->still + 1 : 0;
-    if (l->still == LOOP_STILL)
+    if (l->still == LOOP_STILL && clock_now_us() >= l->text_pages_us) {
         text_pages_give_up();
+        l->text_pages_us = clock_now_us() + LOOP_TEXT_PAGES_US;
+    }
     uint64_t connections = count_connections(l);
     if (connections > l->most_connections)
         l->most_connections = connections;

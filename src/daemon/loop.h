@@ -21,17 +21,19 @@
 
 #include <czmq.h>
 
-#define LOOP_MEMBER_MAX  256 /* frames a turn, of each class */
-#define LOOP_TOPIC_MAX   128
-#define LOOP_REST_MAX    16
-#define LOOP_CLASS_US    (20 * KITH_MS) /* after so long of one class it is another's turn */
-#define LOOP_STILL       3    /* samples without a change: code that is not used is given up */
-#define LOOP_TRIM_ROWS   1024 /* stored since the heap was given back: it is once more */
-#define LOOP_TRIM_CLOSED 2    /* the same for outgoing connections that were closed */
-#define LOOP_REPORTS_MAX 256  /* reports a turn, of each actor */
-#define LOOP_DRAIN_US    (500 * KITH_MS) /* the longest that a backlog holds the time back */
-#define LOOP_SAMPLE_US   (1 * KITH_SEC)  /* the host is measured so often */
-#define LOOP_FLUSH_US    (200 * KITH_MS) /* at the end, for frames that are queued */
+#define LOOP_MEMBER_MAX 256 /* frames a turn, of each class */
+#define LOOP_TOPIC_MAX  128
+#define LOOP_REST_MAX   16
+#define LOOP_CLASS_US   (20 * KITH_MS) /* after so long of one class it is another's turn */
+#define LOOP_STILL      3 /* samples without a change: code that is not used is given up */
+/* Releasing code pages and faulting them in again costs as much as a second of idling, so it is not done more often. */
+#define LOOP_TEXT_PAGES_US KITH_MIN
+#define LOOP_TRIM_ROWS     1024 /* stored since the heap was given back: it is once more */
+#define LOOP_TRIM_CLOSED   2    /* the same for outgoing connections that were closed */
+#define LOOP_REPORTS_MAX   256  /* reports a turn, of each actor */
+#define LOOP_DRAIN_US      (500 * KITH_MS) /* the longest that a backlog holds the time back */
+#define LOOP_SAMPLE_US     (1 * KITH_SEC)  /* the host is measured so often */
+#define LOOP_FLUSH_US      (200 * KITH_MS) /* at the end, for frames that are queued */
 
 struct loop_parts { /* all borrowed */
     struct transport *transport;
