@@ -9,7 +9,7 @@ import os
 import re
 import signal
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import procfs
@@ -18,6 +18,7 @@ from bench_small_hosts import small_hosts
 from bench_stacks import many_containers
 from cluster import Cluster, Failed, Peer, wait
 from hosts import Namespaces, ip_batch
+from lookups import Lookups
 from proxied import Host
 
 INSTANCES_PER_HOST = 10
@@ -140,7 +141,7 @@ def started(count: int, with_instances: bool = False) -> Iterator[LargeCluster]:
             if with_instances:
                 instances = len(cluster.running()) * INSTANCES_PER_HOST
                 apply_services(cluster, instances, first * INSTANCES_PER_HOST)
-                wait_healthy(cluster.running()[-1], instances)
+                wait_healthy_everywhere(cluster, instances)
                 wait_for_spare_cpu()
             print(f"{len(cluster.running())} hosts run", flush=True)
         for peer in cluster.peers:
@@ -149,22 +150,38 @@ def started(count: int, with_instances: bool = False) -> Iterator[LargeCluster]:
         yield cluster
 
 
-def wait_healthy(peer: Peer, instances: int) -> None:
-    wait(f"{peer.name} to see {instances} healthy instances",
-         lambda: sum(min(service["healthy"], service["count"]) for service in peer.ask("services")) == instances, TIMEOUT_S, POLL_S)
+def service_names(instances: int, existing: int = 0) -> list[str]:
+    return [f"service-{number}" for number in range(existing // INSTANCES_PER_SERVICE, instances // INSTANCES_PER_SERVICE)]
 
 
-def wait_healthy_everywhere(cluster: LargeCluster, instances: int) -> None:
-    """Asks one host after the other, so the result is late by up to one such round."""
+def wait_for_lookups(cluster: LargeCluster, instances: int, what: str, holds: Callable[[list[str]], bool]) -> None:
+    """Until `holds` was true of the hosts of each service's endpoints, in the lookup file of each running host.
+
+    Running `kith services` for every host would itself take the CPUs for seconds.
+    """
     for peer in cluster.running():
-        wait_healthy(peer, instances)
+        with Lookups(cluster.build, peer.data) as lookups:
+            for name in service_names(instances):
+                wait(f"{what}: {name} on {peer.name}", lambda: holds(lookups.hosts(name)), TIMEOUT_S, POLL_S)  # noqa: B023
+
+
+def wait_healthy_everywhere(cluster: LargeCluster, instances: int, dead: frozenset[str] = frozenset()) -> None:
+    wait_for_lookups(cluster, instances, "all endpoints", lambda hosts: len(hosts) >= INSTANCES_PER_SERVICE and dead.isdisjoint(hosts))
+
+
+def check_services(cluster: LargeCluster, instances: int) -> None:
+    """The daemons have to agree with their lookup files."""
+    for peer in cluster.running()[::GROWTH]:
+        healthy = sum(min(service["healthy"], service["count"]) for service in peer.ask("services"))
+        if healthy != instances:
+            raise Failed(f"{peer.name} lists {healthy} healthy instances instead of {instances}")
 
 
 def apply_services(cluster: LargeCluster, instances: int, existing: int = 0) -> None:
     path = os.path.join(cluster.folder, "services.yaml")
     with open(path, "w", encoding="utf-8") as file:
-        file.writelines(f"---\nservice: service-{number}\ncount: {INSTANCES_PER_SERVICE}\nrun: {{exec: [/bin/sleep, infinity]}}\n"
-                        for number in range(existing // INSTANCES_PER_SERVICE, instances // INSTANCES_PER_SERVICE))
+        file.writelines(f"---\nservice: {name}\ncount: {INSTANCES_PER_SERVICE}\nrun: {{exec: [/bin/sleep, infinity]}}\n"
+                        for name in service_names(instances, existing))
     cluster.peers[0].kith("apply", "--timeout", f"{TIMEOUT_S}s", path, timeout=TIMEOUT_S)
 
 
@@ -179,6 +196,7 @@ def deploy(rows: Rows, options: argparse.Namespace) -> None:
             wait_healthy_everywhere(cluster, instances)
             rows.add(case, f"{instances} instances healthy everywhere", "s", time.monotonic() - begin, DEPLOY_MUST_S)
             rows.add(case, "CPU time of all daemons for that", "s", cluster.cpu_seconds() - cpu_seconds)
+            check_services(cluster, instances)
             rows.add(case, FALSELY_DEAD + "during the deploy", "n", len(cluster.take_deaths()), 0)
 
 
@@ -196,20 +214,18 @@ def loss(rows: Rows, options: argparse.Namespace) -> None:
     count = options.hosts or LOSS_HOSTS
     case, instances = f"{count} hosts", count * INSTANCES_PER_HOST
     with started(count, with_instances=True) as cluster:
-        wait_healthy_everywhere(cluster, instances)
-        time.sleep(SETTLE_S)
         rows.add(case, FALSELY_DEAD + "while the cluster grew", "n", len(cluster.take_deaths()), 0)
         idle(rows, case, cluster, options.idle_seconds or LOSS_IDLE_S)
         victims = cluster.peers[4::10]
-        names = {peer.name for peer in victims}
+        names = frozenset(peer.name for peer in victims)
         rows.add(case, "a tenth killed: instances lost", "n", sum(peer.ask("info")["counters"]["instances_here"] for peer in victims))
         begin = time.monotonic()
         cluster.power_off(victims)
-        for peer in cluster.running():
-            wait(f"{peer.name} to know of the deaths", lambda: alive(peer) <= count - len(victims), TIMEOUT_S, POLL_S)
+        wait_for_lookups(cluster, instances, "no endpoint of a dead host", names.isdisjoint)
         rows.add(case, "a tenth killed: known everywhere", "s", time.monotonic() - begin)
-        wait_healthy_everywhere(cluster, instances)
+        wait_healthy_everywhere(cluster, instances, names)
         rows.add(case, "a tenth killed: replaced everywhere", "s", time.monotonic() - begin, LOSS_MUST_S)
+        check_services(cluster, instances)
         deaths = cluster.take_deaths()
         if not names & deaths:
             raise Failed("no death was logged, so false ones would not be counted either")

@@ -43,6 +43,7 @@ import('pkgconfig').generate(
 )
 
 if get_option('programs')
+    alias_target('libkith-shared', libkith.get_shared_lib()) # its file's name has the version
     kith_client = static_library(
         'kith_client',
         files('address.c', 'cache.c', 'cache_tier.c', 'client.c', 'flag.c', 'held.c', 'link.c', 'lookup.c', 'pick.c', 'reader.c', 'resp.c', 'socket.c'),
