@@ -7,6 +7,7 @@
 #include "daemon/archivist.h"
 #include "daemon/counts.h"
 #include "daemon/logs/log_actor.h"
+#include "daemon/net/process_id.h"
 #include "daemon/pid1.h"
 #include "daemon/shell_host.h"
 #include "daemon/shell_lookups.h"
@@ -644,6 +645,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
                      .rows = LOOP_TRIM_ROWS};
     struct event event = {.kind = EVENT_START, .start = *start};
     l.due_us = KITH_NEVER;
+    process_id_cache();
     wait_for_all(&l);
     if (mesh_actor_was_here(parts->mesh->data))
         start_mesh(&l);
@@ -669,6 +671,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     mail_stop(&l.mesh);
     transport_flush(l.transport, LOOP_FLUSH_US);
     telemetry_free(l.telemetry);
+    shell_host_sampler_deinit(&l.sampler);
     peer_free(l.peer);
     effects_deinit(&l.effects);
     return l.exit_code;

@@ -52,6 +52,7 @@ kith_daemon_sources = files(
     'net/handshake.c',
     'net/links.c',
     'net/listen_addresses.c',
+    'net/process_id.c',
     'net/queue.c',
     'net/routes.c',
     'net/server_sockets.c',

@@ -108,13 +108,13 @@ uint32_t shell_host_addresses(const struct bytes **ret, struct arena *mem)
     return n;
 }
 
-/* The beginning of a small file of /proc; empty when it cannot be read. */
-static void read_start(const char *path, char *text, size_t room)
+/* The beginning of a small file of /proc; empty when it cannot be read. Opening costs as much as reading, so the file
+ * stays open in *fd. */
+static void read_start(int *fd, const char *path, char *text, size_t room)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd >= 0 ? read(fd, text, room - 1) : 0;
-    if (fd >= 0)
-        close(fd);
+    if (*fd <= 0)
+        *fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t n = *fd >= 0 ? pread(*fd, text, room - 1, 0) : 0;
     text[n > 0 ? n : 0] = '\0';
 }
 
@@ -128,7 +128,7 @@ static uint16_t sample_cpu(struct host_sampler *s)
 {
     char text[512];
     unsigned long long v[8] = {0}, total = 0;
-    read_start("/proc/stat", text, sizeof text);
+    read_start(&s->stat_fd, "/proc/stat", text, sizeof text);
     sscanf(text, "cpu %llu %llu %llu %llu %llu %llu %llu %llu", &v[0], &v[1], &v[2], &v[3], &v[4],
            &v[5], &v[6], &v[7]);
     for (size_t i = 0; i < 8; i++)
@@ -153,8 +153,17 @@ struct event_sample shell_host_sample(struct host_sampler *s)
 {
     char text[512];
     struct event_sample sample = {.cpu_permille = sample_cpu(s)};
-    read_start("/proc/meminfo", text, sizeof text);
+    read_start(&s->meminfo_fd, "/proc/meminfo", text, sizeof text);
     uint64_t total = meminfo(text, "MemTotal");
     sample.memory_permille = permille(total - meminfo(text, "MemAvailable"), total);
     return sample;
+}
+
+void shell_host_sampler_deinit(struct host_sampler *s)
+{
+    if (s->stat_fd > 0)
+        close(s->stat_fd);
+    if (s->meminfo_fd > 0)
+        close(s->meminfo_fd);
+    *s = (struct host_sampler){0};
 }

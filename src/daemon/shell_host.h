@@ -23,7 +23,9 @@ uint32_t shell_host_addresses(const struct bytes **ret, struct arena *mem);
 /* Of the whole host, from /proc/stat and /proc/meminfo: two reads, some 30 us. */
 struct host_sampler {     /* a zeroed one is valid: the first sample tells of the time since boot */
     uint64_t busy, total; /* ticks, at the last sample */
+    int stat_fd, meminfo_fd; /* open if positive */
 };
 struct event_sample shell_host_sample(struct host_sampler *s);
+void shell_host_sampler_deinit(struct host_sampler *s);
 
 #endif

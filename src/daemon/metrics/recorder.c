@@ -265,6 +265,7 @@ static void actor(zsock_t *pipe, void *arg)
             take(&r, j);
         measure(&r);
     }
+    shell_host_sampler_deinit(&r.host.sampler);
     usage_free(r.usage);
     anomaly_watch_deinit(&r.odd);
     needs_watch_deinit(&r.needs);

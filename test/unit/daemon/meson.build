@@ -22,6 +22,7 @@ unit_modules = [
     'metrics/anomaly_watch',
     'metrics/usage',
     'net/handshake',
+    'net/process_id',
     'net/queue',
     'net/routes',
     'net/sockets',
