@@ -32,6 +32,11 @@ add_project_arguments(
     language: 'c',
 )
 
+# Static libraries are compiled with -fPIC, for which gcc otherwise inlines no exported function, even in its own file.
+if get_option('optimization') in ['2', '3']
+    add_project_arguments(cc.get_supported_arguments('-fno-semantic-interposition'), language: 'c')
+endif
+
 # Without -O2's flow analysis these see faults that are none; the release build has them on.
 if get_option('optimization') in ['0', 'g', '1']
     add_project_arguments(
