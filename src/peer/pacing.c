@@ -41,6 +41,16 @@ struct paced_row pacing_classify(const struct row *row)
                               .of_start = starts || precedes_starts(row)};
 }
 
+/* `changing`: more own rows are likely. */
+static void continue_surge(struct pacing *p, bool changing, kith_time now_us)
+{
+    if (now_us >= p->resumable_until_us)
+        return;
+    p->surge_until_us = now_us + PACING_SURGE_LASTS;
+    if (changing)
+        p->changing_until_us = p->surge_until_us;
+}
+
 void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_time now_us)
 {
     static const struct token_rate calm = {PACING_SURGE_ROWS, PACING_SURGE_ROWS};
@@ -52,20 +62,19 @@ void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_tim
     p->must_store = p->must_store || !row.routine;
     if (!row.of_start || members < PACING_SURGE_MEMBERS)
         return;
-    if (!token_bucket_take(&p->rows, calm, now_us, 1, /* reserve_permille= */ 0)) {
+    if (!token_bucket_take(&p->rows, calm, now_us, 1, /* reserve_permille= */ 0) ||
+        now_us < p->backlog_until_us) {
         p->resumable_until_us = now_us + PACING_SURGE_RESUMES;
-        p->interval_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_MAX);
+        p->interval_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_BACKLOG_MAX);
     }
-    if (row.own || !row.routine)
-        pacing_prolong(p, now_us);
-    else if (now_us < p->resumable_until_us)
-        p->surge_until_us = now_us + PACING_SURGE_LASTS;
+    continue_surge(p, row.own || !row.routine, now_us);
 }
 
-void pacing_prolong(struct pacing *p, kith_time now_us)
+void pacing_see_backlog(struct pacing *p, kith_time now_us)
 {
+    continue_surge(p, /* changing= */ true, now_us);
     if (now_us < p->resumable_until_us)
-        p->surge_until_us = p->changing_until_us = now_us + PACING_SURGE_LASTS;
+        p->backlog_until_us = now_us + PACING_SURGE_LASTS;
 }
 
 void pacing_see_effects(struct pacing *p, const struct effects *effects, uint64_t token)
@@ -87,7 +96,10 @@ void pacing_hurry(struct pacing *p)
 
 static kith_time push_due_us(const struct pacing *p)
 {
-    return kith_time_min(p->own_since_us + p->interval_us, p->changing_until_us);
+    kith_time due_us = kith_time_min(p->own_since_us + PACING_MAX, p->changing_until_us);
+
+    return kith_time_min(due_us > p->backlog_until_us ? due_us : p->backlog_until_us,
+                         p->own_since_us + p->interval_us);
 }
 
 static kith_time store_due_us(const struct pacing *p)

@@ -22,11 +22,13 @@
 #define PACING_SURGE_MEMBERS 16
 #define PACING_SURGE_LASTS   (1500 * KITH_MS) /* after its last row */
 /* Overloaded hosts get rows more slowly than that rate. So for this long after the last row too many, a backlog or any
- * further row of a start continues the surge. */
+ * further row of a start continues the surge. During its backlog, each such row counts as one too many. */
 #define PACING_SURGE_RESUMES (20 * KITH_SEC)
-/* The longest wait grows with the number of live members. It stays below VACANCY_UNHEARD. */
-#define PACING_PER_MEMBER (100 * KITH_MS)
-#define PACING_MAX        (10 * KITH_SEC)
+/* The longest wait grows with the number of live members. Without a backlog it stays below VACANCY_UNHEARD, because the
+ * surge may have ended on the other hosts. */
+#define PACING_PER_MEMBER  (100 * KITH_MS)
+#define PACING_MAX         (10 * KITH_SEC)
+#define PACING_BACKLOG_MAX (30 * KITH_SEC)
 /* Rows that stay unstored for STORE_WATCH_STILL seconds would look like a hung disk. */
 #define PACING_STORE_MAX (4 * KITH_SEC)
 
@@ -34,9 +36,10 @@ struct pacing { /* a zeroed one is valid */
     struct token_bucket rows;
     kith_time surge_until_us, resumable_until_us, interval_us;
     kith_time changing_until_us; /* more own rows are likely */
-    kith_time stored_us;         /* the last batch */
-    kith_time own_since_us;      /* the oldest own row that waits */
-    kith_time due_us;            /* when the wait ends; 0: nothing waits */
+    kith_time backlog_until_us;
+    kith_time stored_us;    /* the last batch */
+    kith_time own_since_us; /* the oldest own row that waits */
+    kith_time due_us;       /* when the wait ends; 0: nothing waits */
     bool has_own, must_store, urgent;
 };
 
@@ -54,8 +57,8 @@ struct paced_row pacing_classify(const struct row *row);
 
 /* A row has changed. `members`: the live ones. */
 void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_time now_us);
-/* More rows are on their way: a recent surge goes on, and own rows keep waiting. */
-void pacing_prolong(struct pacing *p, kith_time now_us);
+/* Many announced broadcasts have not arrived: a recent surge goes on, and own rows keep waiting. */
+void pacing_see_backlog(struct pacing *p, kith_time now_us);
 /* The effects of a step. `token` is that of the next batch. */
 void pacing_see_effects(struct pacing *p, const struct effects *effects, uint64_t token);
 /* The next decision does not wait. */

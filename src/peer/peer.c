@@ -617,7 +617,7 @@ static kith_time state_at(const struct peer *p, const struct event *event)
 static void follow_surge(struct peer *p, const struct turn *t)
 {
     if (gossip_is_behind(p->gossip))
-        pacing_prolong(&p->pacing, t->now_us);
+        pacing_see_backlog(&p->pacing, t->now_us);
     gossip_surge(p->gossip, p->pacing.surge_until_us);
     control_surge(p->control, p->pacing.surge_until_us);
 }

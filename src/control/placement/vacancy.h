@@ -49,7 +49,7 @@
 #define VACANCY_BACK          (60 * KITH_SEC)
 #define VACANCY_ALONE         (30 * KITH_SEC) /* partition: available */
 #define VACANCY_UNHEARD       (15 * KITH_SEC)
-#define VACANCY_UNHEARD_SURGE (2 * KITH_MIN)
+#define VACANCY_UNHEARD_SURGE (5 * KITH_MIN)
 #define VACANCY_NEWS          (1 * KITH_SEC)  /* until it is known what a host says to it */
 #define VACANCY_HEARD         (250 * KITH_MS) /* until an instance's host knows what was decided */
 

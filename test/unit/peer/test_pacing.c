@@ -99,13 +99,13 @@ static void a_backlog_continues_a_recent_surge_but_starts_none(void **state)
     kith_time late_us = T0 + PACING_SURGE_RESUMES;
 
     (void)state;
-    pacing_prolong(&p, T0 + KITH_SEC);
+    pacing_see_backlog(&p, T0 + KITH_SEC);
     assert_int_equal(decide(&p, T0 + PACING_SURGE_LASTS), PACING_WAIT);
     assert_int_equal(decide(&p, T0 + KITH_SEC + PACING_SURGE_LASTS), PACING_PUSH_AND_STORE);
-    pacing_prolong(&p, late_us - 1);
+    pacing_see_backlog(&p, late_us - 1);
     assert_true(p.surge_until_us > late_us);
     late_us += PACING_SURGE_LASTS;
-    pacing_prolong(&p, late_us);
+    pacing_see_backlog(&p, late_us);
     pacing_add(&p, own, 1000, late_us);
     assert_int_equal(decide(&p, late_us), PACING_PUSH_AND_STORE);
 }
@@ -214,6 +214,25 @@ static void placements_begin_a_surge_but_never_wait(void **state)
     assert_int_equal(decide(&p, T0), PACING_PUSH_AND_STORE);
 }
 
+static void slow_rows_and_a_backlog_keep_a_surge_going(void **state)
+{
+    struct pacing p = after(others, PACING_SURGE_ROWS, 1000);
+    kith_time now_us = T0, pushed_us = 0;
+
+    (void)state;
+    for (; now_us < T0 + 3 * PACING_SURGE_RESUMES; now_us += KITH_SEC) {
+        pacing_see_backlog(&p, now_us);
+        pacing_add(&p, others, 1000, now_us);
+        if (decide(&p, now_us) == PACING_PUSH_AND_STORE && pushed_us == 0)
+            pushed_us = now_us;
+        assert_true(p.surge_until_us > now_us);
+    }
+    assert_int_equal(pushed_us - T0, PACING_BACKLOG_MAX);
+    for (kith_time end_us = now_us + 2 * PACING_SURGE_RESUMES; now_us < end_us; now_us += KITH_SEC)
+        pacing_add(&p, others, 1000, now_us);
+    assert_true(p.surge_until_us < now_us);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +246,7 @@ int main(void)
         cmocka_unit_test(only_first_starts_are_routine),
         cmocka_unit_test(services_count_towards_a_surge_and_coordinates_only_wait),
         cmocka_unit_test(placements_begin_a_surge_but_never_wait),
+        cmocka_unit_test(slow_rows_and_a_backlog_keep_a_surge_going),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
