@@ -130,19 +130,13 @@ def join(cluster: LargeCluster, peers: list[Any]) -> None:
 
 
 @contextlib.contextmanager
-def started(count: int, with_instances: bool = False) -> Iterator[LargeCluster]:
-    """Instances are added as the cluster grows. One deploy on all 250 hosts would saturate two cores for many minutes."""
+def started(count: int) -> Iterator[LargeCluster]:
     with Namespaces(count) as hosts, LargeCluster(hosts) as cluster:
         pin_neighbours(hosts)
         for peer in cluster.peers:
             cluster.token(peer.number)
         for first in range(0, count, GROWTH):
             join(cluster, cluster.peers[first:first + GROWTH])
-            if with_instances:
-                instances = len(cluster.running()) * INSTANCES_PER_HOST
-                apply_services(cluster, instances, first * INSTANCES_PER_HOST)
-                wait_healthy_everywhere(cluster, instances)
-                wait_for_spare_cpu()
             print(f"{len(cluster.running())} hosts run", flush=True)
         for peer in cluster.peers:
             wait(f"{peer.name} to see all hosts", lambda: alive(peer) == count, TIMEOUT_S, POLL_S)
@@ -150,8 +144,8 @@ def started(count: int, with_instances: bool = False) -> Iterator[LargeCluster]:
         yield cluster
 
 
-def service_names(instances: int, existing: int = 0) -> list[str]:
-    return [f"service-{number}" for number in range(existing // INSTANCES_PER_SERVICE, instances // INSTANCES_PER_SERVICE)]
+def service_names(instances: int) -> list[str]:
+    return [f"service-{number}" for number in range(instances // INSTANCES_PER_SERVICE)]
 
 
 def wait_for_lookups(cluster: LargeCluster, instances: int, what: str, holds: Callable[[list[str]], bool]) -> None:
@@ -170,34 +164,43 @@ def wait_healthy_everywhere(cluster: LargeCluster, instances: int, dead: frozens
 
 
 def check_services(cluster: LargeCluster, instances: int) -> None:
-    """The daemons have to agree with their lookup files."""
-    for peer in cluster.running()[::GROWTH]:
-        healthy = sum(min(service["healthy"], service["count"]) for service in peer.ask("services"))
-        if healthy != instances:
-            raise Failed(f"{peer.name} lists {healthy} healthy instances instead of {instances}")
+    """The daemons have to agree with their lookup files.
+
+    Each is asked for one service. Listing all would keep a daemon with its small share of the CPUs busy for seconds.
+    """
+    for peer, name in zip(cluster.running()[::GROWTH], service_names(instances)[::GROWTH]):
+        healthy = peer.ask("service", name)["healthy"]
+        if healthy < INSTANCES_PER_SERVICE:
+            raise Failed(f"{peer.name} lists {healthy} healthy instances of {name}")
 
 
-def apply_services(cluster: LargeCluster, instances: int, existing: int = 0) -> None:
+def apply_services(cluster: LargeCluster, instances: int) -> None:
     path = os.path.join(cluster.folder, "services.yaml")
     with open(path, "w", encoding="utf-8") as file:
         file.writelines(f"---\nservice: {name}\ncount: {INSTANCES_PER_SERVICE}\nrun: {{exec: [/bin/sleep, infinity]}}\n"
-                        for name in service_names(instances, existing))
+                        for name in service_names(instances))
     cluster.peers[0].kith("apply", "--timeout", f"{TIMEOUT_S}s", path, timeout=TIMEOUT_S)
+
+
+def deploy_once(rows: Rows, case: str, cluster: LargeCluster, instances: int, must_s: float | None) -> None:
+    rows.add(case, FALSELY_DEAD + "during the joins", "n", len(cluster.take_deaths()), 0)
+    begin, cpu_seconds = time.monotonic(), cluster.cpu_seconds()
+    apply_services(cluster, instances)
+    wait_healthy_everywhere(cluster, instances)
+    rows.add(case, f"{instances} instances healthy everywhere", "s", time.monotonic() - begin, must_s)
+    rows.add(case, "CPU time of all daemons for that", "s", cluster.cpu_seconds() - cpu_seconds)
+    print(f"{instances} instances run after {time.monotonic() - begin:.0f} s", flush=True)
+    wait_for_spare_cpu()
+    time.sleep(SETTLE_S)
+    check_services(cluster, instances)
+    rows.add(case, FALSELY_DEAD + "during the deploy", "n", len(cluster.take_deaths()), 0)
 
 
 def deploy(rows: Rows, options: argparse.Namespace) -> None:
     count = options.hosts or DEPLOY_HOSTS
-    case, instances = f"{count} hosts", count * INSTANCES_PER_HOST
     for _ in range(options.rounds or 3):
         with started(count) as cluster:
-            rows.add(case, FALSELY_DEAD + "during the joins", "n", len(cluster.take_deaths()), 0)
-            begin, cpu_seconds = time.monotonic(), cluster.cpu_seconds()
-            apply_services(cluster, instances)
-            wait_healthy_everywhere(cluster, instances)
-            rows.add(case, f"{instances} instances healthy everywhere", "s", time.monotonic() - begin, DEPLOY_MUST_S)
-            rows.add(case, "CPU time of all daemons for that", "s", cluster.cpu_seconds() - cpu_seconds)
-            check_services(cluster, instances)
-            rows.add(case, FALSELY_DEAD + "during the deploy", "n", len(cluster.take_deaths()), 0)
+            deploy_once(rows, f"{count} hosts", cluster, count * INSTANCES_PER_HOST, DEPLOY_MUST_S)
 
 
 def idle(rows: Rows, case: str, cluster: LargeCluster, seconds: float) -> None:
@@ -213,8 +216,8 @@ def idle(rows: Rows, case: str, cluster: LargeCluster, seconds: float) -> None:
 def loss(rows: Rows, options: argparse.Namespace) -> None:
     count = options.hosts or LOSS_HOSTS
     case, instances = f"{count} hosts", count * INSTANCES_PER_HOST
-    with started(count, with_instances=True) as cluster:
-        rows.add(case, FALSELY_DEAD + "while the cluster grew", "n", len(cluster.take_deaths()), 0)
+    with started(count) as cluster:
+        deploy_once(rows, case, cluster, instances, must_s=None)
         idle(rows, case, cluster, options.idle_seconds or LOSS_IDLE_S)
         victims = cluster.peers[4::10]
         names = frozenset(peer.name for peer in victims)

@@ -24,6 +24,7 @@ DAEMON_INSTRUCTIONS, DAEMON_WAKE_UPS = 85_000, 18
 SIMULATED_HOSTS, SIMULATED_S = 30, 60
 SCENARIO = "{peers: %d, until: %ds, warm: true, check: off, services: none, converge: off}"
 SETTLE_S, WATCHED_S = 10, 20  # two periods of the metrics history
+QUIET_S, RELEASED_KIB = 6, 512  # LOOP_STILL samples have passed by then
 
 
 def at_most(what, count, limit):
@@ -95,5 +96,25 @@ def the_wake_ups_of_three_daemons():
         at_most("wake-ups", min(rates), DAEMON_WAKE_UPS)
 
 
+def mapped_kib(pid):
+    with open("/proc/%d/status" % pid, encoding="ascii") as file:
+        return next(int(line.split()[1]) for line in file if line.startswith("RssFile"))
+
+
+def occasional_changes():
+    """The daemon does not release its code pages after each change. It may do so after one of two."""
+    with Cluster(1, build=RELEASE) as cluster:
+        peer = cluster.start().peers[0]
+        cluster.wait_alive(60)
+        released = []
+        for number in range(2):
+            peer.kith("kv", "put", "key", str(number))
+            before = mapped_kib(peer.pid)
+            time.sleep(QUIET_S)
+            released.append(before - mapped_kib(peer.pid))
+        if min(released) > RELEASED_KIB:
+            raise Failed("it released %s KiB after two changes in a row" % released)
+
+
 if __name__ == "__main__":
-    finish(lambda: story(the_state_machine, the_instructions_of_a_daemon, the_wake_ups_of_three_daemons))
+    finish(lambda: story(the_state_machine, the_instructions_of_a_daemon, the_wake_ups_of_three_daemons, occasional_changes))
