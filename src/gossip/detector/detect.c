@@ -569,7 +569,8 @@ static void mistaken(struct detect *d, struct turn *t, const struct incoming *in
         if (probe_state_nonce_is_recent(w, nonce))
             name_reuse(d, t, in, &w->id);
     }
-    if (nonce == d->tried_nonce && !ulid_equal(&d->tried, &in->who.id))
+    /* The probe that tells a member of its death has no nonce. */
+    if (nonce != 0 && nonce == d->tried_nonce && !ulid_equal(&d->tried, &in->who.id))
         name_reuse(d, t, in, &d->tried);
 }
 

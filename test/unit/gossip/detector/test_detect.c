@@ -2,6 +2,7 @@
 #include "gossip/common/newcomers.h"
 #include "gossip/detector/detect_internal.h"
 #include "test.h"
+#include "view.h"
 
 #include <stdio.h>
 
@@ -579,6 +580,27 @@ static void peers_probe_together_and_no_clock_step_delays_a_probe(void **unused)
     cluster_free(c);
 }
 
+/* It answers the probe that told it of its death, and this peer does not observe it. */
+static void a_response_without_a_nonce_is_no_reused_address(void **unused)
+{
+    (void)unused;
+    struct view v;
+    view_init(&v, 1);
+    v.core.ways = transports_new(v.members);
+    struct detect *d = detect_new(&v.core);
+    probe_ack_encode(&v.payload, &(struct probe_ack){.incarnation = 2});
+    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .id = view_id(2)},
+                          .envelope = &(struct envelope){.kind = WIRE_PROBE_ACK},
+                          .payload = buf_bytes(&v.payload),
+                          .from = bytes_str("tcp://127.0.0.2:5484")};
+    assert_true(detect_receive(d, &v.turn, &in));
+    assert_int_equal(v.core.refusal_log.refused[REFUSAL_PAYLOAD], 0);
+    assert_int_equal(v.core.refusal_log.refused[REFUSAL_SENDER], 0);
+    detect_free(d);
+    transports_free(v.core.ways);
+    view_deinit(&v);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -609,6 +631,7 @@ int main(void)
         cmocka_unit_test(nobody_is_woken_for_what_was_answered),
         cmocka_unit_test(a_doubt_that_is_over_does_not_make_one_wait),
         cmocka_unit_test(peers_probe_together_and_no_clock_step_delays_a_probe),
+        cmocka_unit_test(a_response_without_a_nonce_is_no_reused_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
