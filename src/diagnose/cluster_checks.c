@@ -48,6 +48,12 @@ static void check_hosts(struct findings *f, const void *response, int64_t now_ms
         alive += m->state == MEMBER_STATE_ALIVE;
         check_host(f, m);
     }
+    if (all->members_n == 0) {
+        findings_add(f, FINDING_FAILED, "hosts",
+                     "Check its token and seeds. The log of kithd names the cause.",
+                     "this host has not joined a cluster");
+        return;
+    }
     if (alive == known)
         findings_add(f, FINDING_OK, "hosts", NULL, "%u of %u alive", alive, known);
     if (2 * live_voters > voters)

@@ -75,12 +75,28 @@ static void a_missing_permission_is_no_failure_but_silence_is(void **state)
     findings_deinit(&f);
 }
 
+static void a_host_without_members_has_not_joined(void **state)
+{
+    (void)state;
+    struct findings f = {0};
+    struct buf out = {0};
+
+    check_named("hosts")->evaluate(&f, &(struct member_list){0}, 0);
+    findings_print(&out, &f);
+    assert_non_null(
+        strstr(buf_cstr(&out), "failed   hosts         this host has not joined a cluster\n"));
+    assert_non_null(strstr(buf_cstr(&out), "1 problem, 0 warnings."));
+    buf_deinit(&out);
+    findings_deinit(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(half_of_the_voters_are_no_quorum),
         cmocka_unit_test(a_failing_export_is_a_warning_for_a_minute),
         cmocka_unit_test(a_missing_permission_is_no_failure_but_silence_is),
+        cmocka_unit_test(a_host_without_members_has_not_joined),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
