@@ -55,8 +55,8 @@ bool sync_receive(struct sync *s, struct turn *t,
  * their digests anyway and name whom to compare with. */
 void sync_rarely(struct sync *s, bool rarely);
 /* A neighbour has reported this peer's digest. If comparisons are rare and this peer has caught up, the next regular
- * one is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours connect all peers, so a row that this peer lacks
- * makes some pair of neighbours differ, and they repair it. */
+ * one is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours connect all peers, so a row that this peer
+ * lacks makes some pair of neighbours differ, and they repair it. */
 void sync_saw_equal_digest(struct sync *s);
 void sync_time(struct sync *s, struct turn *t);
 kith_time sync_deadline(const struct sync *s);
