@@ -26,7 +26,7 @@
 #define LOOP_REST_MAX   16
 #define LOOP_CLASS_US   (20 * KITH_MS) /* after so long of one class it is another's turn */
 #define LOOP_STILL      3 /* samples without a change: code that is not used is given up */
-/* Releasing code pages and faulting them in again costs as much as a second of idling, so it is not done more often. */
+/* Released code pages have to be faulted in again, so they are released at most this often. */
 #define LOOP_TEXT_PAGES_US KITH_MIN
 #define LOOP_TRIM_ROWS     1024 /* stored since the heap was given back: it is once more */
 #define LOOP_TRIM_CLOSED   2    /* the same for outgoing connections that were closed */

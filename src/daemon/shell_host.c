@@ -108,8 +108,8 @@ uint32_t shell_host_addresses(const struct bytes **ret, struct arena *mem)
     return n;
 }
 
-/* The beginning of a small file of /proc; empty when it cannot be read. Opening costs as much as reading, so the file
- * stays open in *fd. */
+/* The beginning of a small file of /proc; empty when it cannot be read. The file stays open in *fd, which saves
+ * a path lookup in each sample. */
 static void read_start(int *fd, const char *path, char *text, size_t room)
 {
     if (*fd <= 0)

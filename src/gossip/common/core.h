@@ -84,8 +84,8 @@ struct core {
     bool member;          /* in a cluster: its keys are known, its own row is written */
     bool leaving;         /* said goodbye */
     kith_time settles_us; /* let in just now: makes no connections that are to stand before; 0 */
-    kith_time settles_latest_us;
-    struct buf host; /* URI of whoever let it in, to whom it tells what it hears until then */
+    kith_time settles_latest_us; /* further joins delay settles_us at most until then */
+    struct buf host; /* URI of the seed that admitted it; gets its member changes until then */
     bool by_host;    /* this step's frame came from there */
     struct newcomers guests;
     struct first_start first_start; /* membership/first_start.h */
