@@ -421,12 +421,15 @@ static void take_reports(struct loop *l, zactor_t *actor, const struct pollset_i
     if (pollset_ready(item) == 0)
         return;
     bool end = false;
+    kith_time until_us = clock_now_us() + LOOP_CLASS_US;
     for (int i = 0; i < LOOP_REPORTS_MAX; i++) {
         struct report *r = mail_receive(zactor_sock(actor), &end);
         if (r == NULL)
             return;
         step(l, &r->event);
         report_free(r);
+        if (clock_now_us() >= until_us) /* probes wait meanwhile */
+            return;
     }
 }
 

@@ -24,7 +24,7 @@
 #define LOOP_MEMBER_MAX 256 /* frames a turn, of each class */
 #define LOOP_TOPIC_MAX  128
 #define LOOP_REST_MAX   16
-#define LOOP_CLASS_US   (20 * KITH_MS) /* after so long of one class it is another's turn */
+#define LOOP_CLASS_US   (20 * KITH_MS) /* the longest turn of one class, or of one actor's reports */
 #define LOOP_STILL      3 /* samples without a change: code that is not used is given up */
 /* Released code pages have to be faulted in again, so they are released at most this often. */
 #define LOOP_TEXT_PAGES_US KITH_MIN

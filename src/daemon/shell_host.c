@@ -5,18 +5,24 @@
 #include <ifaddrs.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+
+static uint64_t online_cpus(void)
+{
+    long online = sysconf(_SC_NPROCESSORS_ONLN);
+    return online > 0 ? (uint64_t)online : 1;
+}
 
 static uint64_t processors(void)
 {
     cpu_set_t set;
     if (sched_getaffinity(0, sizeof set, &set) == 0)
         return (uint64_t)CPU_COUNT(&set);
-    long online = sysconf(_SC_NPROCESSORS_ONLN);
-    return online > 0 ? (uint64_t)online : 1;
+    return online_cpus();
 }
 
 static uint64_t memory_bytes(void)
@@ -149,6 +155,21 @@ static uint64_t meminfo(const char *text, const char *name)
     return kib;
 }
 
+/* The fourth field of /proc/loadavg is "RUNNABLE/ALL" (proc(5)). The averages before it take a minute to rise. One count
+ * can hit a burst on a mostly idle host, so it is weighted by the CPU usage. */
+static uint16_t sample_run_queue(struct host_sampler *s, uint16_t cpu_permille)
+{
+    char text[128];
+    read_start(&s->loadavg_fd, "/proc/loadavg", text, sizeof text);
+    text[strcspn(text, "/")] = '\0';
+    const char *space = strrchr(text, ' ');
+    uint64_t runnable = space != NULL ? lower(strtoul(space, /* end= */ NULL, 10), UINT32_MAX) : 0;
+
+    if (s->cpus == 0)
+        s->cpus = online_cpus();
+    return (uint16_t)lower(runnable * cpu_permille / 1000 / s->cpus, UINT16_MAX);
+}
+
 struct event_sample shell_host_sample(struct host_sampler *s)
 {
     char text[512];
@@ -156,6 +177,7 @@ struct event_sample shell_host_sample(struct host_sampler *s)
     read_start(&s->meminfo_fd, "/proc/meminfo", text, sizeof text);
     uint64_t total = meminfo(text, "MemTotal");
     sample.memory_permille = permille(total - meminfo(text, "MemAvailable"), total);
+    sample.run_queue = sample_run_queue(s, sample.cpu_permille);
     return sample;
 }
 
@@ -165,5 +187,7 @@ void shell_host_sampler_deinit(struct host_sampler *s)
         close(s->stat_fd);
     if (s->meminfo_fd > 0)
         close(s->meminfo_fd);
+    if (s->loadavg_fd > 0)
+        close(s->loadavg_fd);
     *s = (struct host_sampler){0};
 }

@@ -344,6 +344,7 @@ void gossip_forward_now(struct gossip *g, kith_time now_us)
 
 void gossip_sample(struct gossip *g, struct turn *t, const struct event_sample *sample)
 {
+    detect_sample(g->detect, sample);
     loadcast_sample(g->load, t, sample);
 }
 

@@ -94,6 +94,7 @@ struct core {
     bool begins_anew;   /* the rows are to be dropped, and the daemon to start once more */
     bool directed;      /* this step's frame came on a connection made for it, not from a PUB */
     kith_time heard_us; /* when any other member was heard last */
+    kith_time lag_us;   /* local_health_lag() */
     kith_time surge_until_us; /* see gossip_surge() */
     kith_time well_since_us; /* most of those it probes answer in time since then; 0: they do not */
     bool pushed;             /* this step's frame was a push of rows */

@@ -43,9 +43,11 @@ static kith_time detect_timeout(const struct detect *d, const struct probe_state
 {
     kith_time floor_us = d->core->wan ? PATIENCE_WAN : PATIENCE_LAN;
     kith_time patience_us = first_patience(d, w, floor_us);
-    return failure_quorum_doubts(w, now_us) >= DETECT_CONFIRMED
-               ? patience_us + local_health_allowance(&d->local_health)
-               : local_health_stretch(&d->local_health, patience_us);
+    kith_time lag_us = w->lag_us > d->core->lag_us ? w->lag_us : d->core->lag_us;
+
+    if (failure_quorum_doubts(w, now_us) < DETECT_CONFIRMED)
+        patience_us = local_health_stretch(&d->local_health, patience_us);
+    return patience_us + local_health_allowance(lag_us);
 }
 
 /* Sends one probe and keeps nothing of it but the count; p->nonce and the times are filled in. */
@@ -279,6 +281,12 @@ void detect_wake(struct detect *d, struct turn *t)
     }
 }
 
+void detect_sample(struct detect *d, const struct event_sample *sample)
+{
+    local_health_run_queue(&d->local_health, sample->run_queue);
+    d->core->lag_us = local_health_lag(&d->local_health);
+}
+
 static void drop(struct detect *d, struct probe_state *w)
 {
     detect_calm(d, w);
@@ -333,7 +341,8 @@ void detect_link(struct detect *d, struct turn *t, const struct event_link *link
         if (link->up || !w->subject || w->missed || w->recalled)
             continue;
         detect_probe(d, t, w); /* what was under way may be lost */
-        kith_time due_us = local_health_stretch(&d->local_health, patience_us) + t->now_us;
+        kith_time due_us = t->now_us + local_health_stretch(&d->local_health, patience_us) +
+                           local_health_allowance(d->core->lag_us);
         detect_arm(d, w, kith_time_min(due_us, w->owed_us + detect_timeout(d, w, t->now_us)));
     }
 }
@@ -435,7 +444,9 @@ static void look_at(struct detect *d, struct turn *t, struct probe_state *w)
     if (w->missed && t->now_us - w->told_us >= TELL_AGAIN)
         failure_quorum_tell(&d->failure_quorum, t, w, true);
     bool asked = w->asked_us != 0;
-    if ((w->subject || asked) && (w->owed_us == 0 || t->now_us - w->probed_us >= PROBE_AGAIN))
+    kith_time since_us = t->now_us - w->probed_us;
+    if ((w->subject || asked) && (w->owed_us == 0 || since_us >= PROBE_AGAIN) &&
+        since_us >= local_health_probe_gap(&d->local_health))
         detect_probe(d, t, w);
 }
 
@@ -475,6 +486,7 @@ static void tick(struct detect *d, struct turn *t, kith_time at_us)
     if (probed > 0 && t->now_us - at_us > (kith_time)d->core->counts.probe_late_us)
         d->core->counts.probe_late_us = (uint64_t)(t->now_us - at_us);
     local_health_late(&d->local_health, t->now_us - at_us);
+    d->core->lag_us = local_health_lag(&d->local_health);
     local_health_round(&d->local_health, probed, missed);
     d->core->counts.doubt = d->local_health.doubt;
     if (4 * missed > probed)
@@ -605,6 +617,7 @@ static void answered(struct detect *d, struct turn *t, const struct incoming *in
         core_saw_delay(d->core, rtt_us > w->base_us + w->base_us / 2 + DELAY_OF_LOSS);
     }
     w->down = false;
+    w->lag_us = ack.lag_ms * KITH_MS;
     if (w->told_us > 0) {
         d->core->counts.suspicions_ended++;
         failure_quorum_tell(&d->failure_quorum, t, w, false);

@@ -35,6 +35,7 @@ void detect_link(struct detect *d, struct turn *t, const struct event_link *link
 
 /* At the start of each step: was there a pause? */
 void detect_wake(struct detect *d, struct turn *t);
+void detect_sample(struct detect *d, const struct event_sample *sample);
 /* An authentic frame of another member, before anything is made of what is in it. `route`: where a probe
  * came from; 0: any other frame. */
 void detect_heard(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route);

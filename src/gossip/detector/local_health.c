@@ -1,9 +1,14 @@
 #include "gossip/detector/local_health.h"
 
+#define GAPS_PER_ALLOWANCE 3
+
 bool local_health_wake(struct local_health *s, kith_time now_us, kith_time due_us)
 {
+    /* A pause restarts all timeouts. If the usual delays of an overloaded peer counted, none would ever expire. */
+    kith_time pause_us = LOCAL_HEALTH_PAUSE + local_health_probe_gap(s);
+
     /* The frames of the backlog may come before the late deadline: one pause is told once. */
-    if (local_health_in_grace(s, now_us) || due_us > now_us - LOCAL_HEALTH_PAUSE)
+    if (local_health_in_grace(s, now_us) || due_us > now_us - pause_us)
         return false;
     s->grace_until_us = now_us + LOCAL_HEALTH_GRACE;
     return true;
@@ -34,12 +39,29 @@ void local_health_late(struct local_health *s, kith_time late_us)
     s->late_us = late_us;
 }
 
-kith_time local_health_allowance(const struct local_health *s)
+void local_health_run_queue(struct local_health *s, uint16_t tasks)
 {
-    return s->lag_us < LOCAL_HEALTH_LAG_MIN ? 0 : LOCAL_HEALTH_LAG_TIMES * s->lag_us;
+    kith_time wait_us = kith_time_min(tasks * LOCAL_HEALTH_TIME_SLICE, LOCAL_HEALTH_LAG_MAX);
+    if (wait_us > s->lag_us)
+        s->lag_us = wait_us;
+}
+
+kith_time local_health_lag(const struct local_health *s)
+{
+    return s->lag_us < LOCAL_HEALTH_LAG_MIN ? 0 : s->lag_us;
+}
+
+kith_time local_health_allowance(kith_time lag_us)
+{
+    return LOCAL_HEALTH_LAG_TIMES * kith_time_min(lag_us, LOCAL_HEALTH_LAG_MAX);
+}
+
+kith_time local_health_probe_gap(const struct local_health *s)
+{
+    return local_health_allowance(local_health_lag(s)) / GAPS_PER_ALLOWANCE;
 }
 
 kith_time local_health_stretch(const struct local_health *s, kith_time patience_us)
 {
-    return patience_us * (1 + (kith_time)s->doubt) + local_health_allowance(s);
+    return patience_us * (1 + (kith_time)s->doubt);
 }

@@ -4,17 +4,23 @@
  * Detects when missed responses are this peer's own fault.
  *
  * Pause: a peer that did not run for a while (stopped, swapped out, a sleeping laptop) has a backlog of responses.
- * Nothing counts as missed until it has had time to read them. Doubt: a peer that misses most of the members that it
- * probes extends its timeouts, as Lifeguard does (Dadgar, Phillips and Currey, 2017), by a factor of up to
- * LOCAL_HEALTH_DOUBT_MAX. Lag: a peer whose rounds keep starting late is short of CPU time. A probe and its response
- * wait for a CPU several times, in the threads of both peers, and a busy thread waits longest. Hosts are often
- * overloaded together, by one deploy or on one hypervisor, so their agreement does not rule that out. Such a peer adds
- * a multiple of its lag to its timeouts. A peer that runs on time adds nothing.
+ * Nothing counts as missed until it has had time to read them.
+ *
+ * Doubt: a peer that misses most of the members that it probes extends its timeouts, as Lifeguard does (Dadgar, Phillips
+ * and Currey, 2017), by a factor of up to LOCAL_HEALTH_DOUBT_MAX.
+ *
+ * Lag: how long a thread waits for a CPU. A probe and its response wait several times, in the threads of both peers.
+ * Hosts are often overloaded together, by one deploy or on one hypervisor, so their agreement does not rule that out.
+ * An observer therefore adds a multiple of the lag to its timeout: of its own or of its subject's, whichever is larger.
+ * Lag has two signs. Rounds that keep starting late also show a CPU quota or a busy hypervisor. But Linux wakes an idle
+ * thread promptly however many others wait, so only the run queue shows how long this peer would wait once it is busy.
+ * Between hosts with free CPUs nothing is added.
  */
 #include "base/time.h"
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Later than this after the deadline it asked for, it did not run. */
 #define LOCAL_HEALTH_PAUSE (500 * KITH_MS)
@@ -22,9 +28,12 @@
 #define LOCAL_HEALTH_GRACE KITH_SEC
 /* More would find a cut into halves too late. */
 #define LOCAL_HEALTH_DOUBT_MAX 2
-/* A smaller lag is the noise of any scheduler. A larger one than LOCAL_HEALTH_PAUSE counts as that. */
+/* A smaller lag is the noise of any scheduler. */
 #define LOCAL_HEALTH_LAG_MIN   (20 * KITH_MS)
+#define LOCAL_HEALTH_LAG_MAX   KITH_SEC
 #define LOCAL_HEALTH_LAG_TIMES 12
+/* What each task in the run queue adds to the lag. */
+#define LOCAL_HEALTH_TIME_SLICE (2 * KITH_MS)
 
 struct local_health { /* a zeroed one is valid */
     kith_time grace_until_us;
@@ -42,9 +51,16 @@ bool local_health_in_grace(const struct local_health *s, kith_time now_us);
 void local_health_round(struct local_health *s, size_t probed, size_t missed);
 /* Once each round: how long after its time it began. */
 void local_health_late(struct local_health *s, kith_time late_us);
-/* What the lag adds to a timeout. */
-kith_time local_health_allowance(const struct local_health *s);
-/* A timeout, extended for both doubt and lag. */
+/* With each sample of the host: the runnable tasks for each CPU. */
+void local_health_run_queue(struct local_health *s, uint16_t tasks);
+/* The lag to report to observers; 0 if it is noise. */
+kith_time local_health_lag(const struct local_health *s);
+/* What a lag adds to a timeout. */
+kith_time local_health_allowance(kith_time lag_us);
+/* The least time between two probes of a member. Probes that are much more frequent than their timeout detect nothing
+ * sooner, and take the CPU time that is short. */
+kith_time local_health_probe_gap(const struct local_health *s);
+/* A timeout, extended for doubt. */
 kith_time local_health_stretch(const struct local_health *s, kith_time patience_us);
 
 #endif

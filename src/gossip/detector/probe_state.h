@@ -48,6 +48,7 @@ struct probe_state {
     bool deciding;       /* enough agree; a verdict is written unless another's comes first */
     kith_time srtt_us, rttvar_us; /* 0: not measured yet */
     kith_time base_us;            /* the round trip without losses and queues; 0: not measured */
+    kith_time lag_us;             /* of its CPUs, as at its last answer (local_health.h) */
     uint64_t digest_there, digest_here; /* as at its last answer */
     struct seat seats[RINGS_OBSERVERS]; /* its other observers */
     size_t seats_n;

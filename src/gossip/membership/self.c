@@ -278,6 +278,7 @@ static void answer(struct self *s, struct turn *t, const struct incoming *in, co
         .wall_ms = t->wall_us / KITH_MS,
         .left = s->core->leaving,
         .digest = state_digest(t->state),
+        .lag_ms = (uint16_t)(s->core->lag_us / KITH_MS),
     };
     struct buf payload = {0};
     coordinates_probed(s->core->atlas, t, &in->who.id, p, &ack);

@@ -2,7 +2,9 @@
 
 #include "daemon/shell_host.h"
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 static uint32_t type; /* of the file system that every folder is on */
 
@@ -29,10 +31,38 @@ static void folders_of_other_hosts_are_told_from_own_ones(void **state)
     assert_string_equal(shell_host_remote_filesystem("/data"), "CIFS");
 }
 
+static int file_with(const char *text)
+{
+    int fd = memfd_create("proc", MFD_CLOEXEC);
+    assert_int_equal(write(fd, text, strlen(text)), strlen(text));
+    return fd;
+}
+
+static uint16_t run_queue(const char *stat, const char *loadavg)
+{
+    struct host_sampler s = {
+        .cpus = 4, .stat_fd = file_with(stat), .loadavg_fd = file_with(loadavg)};
+    uint16_t tasks = shell_host_sample(&s).run_queue;
+    shell_host_sampler_deinit(&s);
+    return tasks;
+}
+
+static void the_run_queue_is_for_each_cpu_and_weighted_by_usage(void **unused)
+{
+    (void)unused;
+    const char *busy = "cpu  60 0 40 0 0 0 0 0\n", *mostly_idle = "cpu  6 0 4 90 0 0 0 0\n";
+    assert_int_equal(run_queue(busy, "0.20 0.18 0.12 400/1280 11206\n"), 100);
+    assert_int_equal(run_queue(mostly_idle, "0.20 0.18 0.12 400/1280 11206\n"), 10);
+    assert_int_equal(run_queue(busy, "9.00 9.00 9.00 99999999999999999999999/1 1\n"), UINT16_MAX);
+    assert_int_equal(run_queue(busy, ""), 0);
+    assert_int_equal(run_queue(busy, "/"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(folders_of_other_hosts_are_told_from_own_ones),
+        cmocka_unit_test(the_run_queue_is_for_each_cpu_and_weighted_by_usage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

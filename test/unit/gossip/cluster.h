@@ -128,6 +128,8 @@ size_t node_topic_links(const struct cluster *c, size_t i);
 void node_sample(struct cluster *c, size_t i, uint16_t cpu_permille, uint16_t memory_permille);
 void node_checked(struct cluster *c, size_t i, const struct ulid *instance, kith_time took_us);
 const struct loads *node_loads(const struct cluster *c, size_t i);
+/* A sample with so many runnable tasks for each CPU. */
+void node_run_queue(struct cluster *c, size_t i, uint16_t tasks);
 
 /* A token of this cluster. */
 void cluster_token(struct cluster *c, struct buf *out, enum principal_kind kind, bool founder,

@@ -201,9 +201,16 @@ size_t node_topic_links(const struct cluster *c, size_t i)
 void node_sample(struct cluster *c, size_t i, uint16_t cpu_permille, uint16_t memory_permille)
 {
     struct event event = {.kind = EVENT_SAMPLE};
-    event.sample = (struct event_sample){cpu_permille, memory_permille};
+    event.sample =
+        (struct event_sample){.cpu_permille = cpu_permille, .memory_permille = memory_permille};
     if (c->nodes[i]->up && !c->nodes[i]->paused)
         node_step(c, i, &event);
+}
+
+void node_run_queue(struct cluster *c, size_t i, uint16_t tasks)
+{
+    struct event event = {.kind = EVENT_SAMPLE, .sample = {.run_queue = tasks}};
+    node_step(c, i, &event);
 }
 
 void node_checked(struct cluster *c, size_t i, const struct ulid *instance, kith_time took_us)

@@ -91,6 +91,87 @@ static void starved_observers_wait_longer_and_still_find_a_silent_peer(void **un
     }
 }
 
+/* Hosts from `first` on have `tasks` runnable tasks for each CPU, but run on time. */
+static void run_overloaded(struct cluster *c, size_t first, uint16_t tasks, unsigned seconds)
+{
+    for (unsigned second = 0; second < seconds; second++) {
+        for (size_t i = first; i < c->n; i++)
+            node_run_queue(c, i, tasks);
+        cluster_run(c, KITH_SEC);
+    }
+}
+
+static void an_overloaded_host_gets_more_time_but_only_while_it_lasts(void **unused)
+{
+    (void)unused;
+    for (size_t n = 3; n <= 27; n *= 3) {
+        struct cluster *c = running(n);
+        size_t slow = n - 1;
+        run_overloaded(c, slow, 200, 5);
+        node_pause(c, slow);
+        cluster_run(c, 4 * KITH_SEC);
+        node_resume(c, slow);
+        cluster_run(c, 30 * KITH_SEC);
+        assert_int_equal(cluster_count(c, "gossip.verdicts_written"), 0);
+
+        node_vanish(c, slow);
+        assert_in_range(cluster_sees(c, slow, MEMBER_STATE_DEAD, 10 * KITH_SEC), 1, 3500 * KITH_MS);
+        cluster_free(c);
+    }
+}
+
+static void the_overload_of_a_host_delays_neither_its_crash_nor_its_loss_for_long(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(5);
+    run_overloaded(c, 4, UINT16_MAX, 5);
+    node_kill(c, 4);
+    assert_in_range(cluster_sees(c, 4, MEMBER_STATE_DEAD, 10 * KITH_SEC), 1, KITH_SEC);
+    cluster_free(c);
+
+    c = running(5);
+    run_overloaded(c, 4, UINT16_MAX, 5);
+    node_vanish(c, 4);
+    assert_in_range(cluster_sees(c, 4, MEMBER_STATE_DEAD, KITH_MIN), 1, (12000 + 3500) * KITH_MS);
+    cluster_free(c);
+}
+
+static void overloaded_hosts_probe_less_often(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(5);
+    uint64_t before = cluster_count(c, "gossip.probes_sent");
+    run_overloaded(c, 0, 100, 30);
+    uint64_t usual = cluster_count(c, "gossip.probes_sent") - before;
+    assert_true(usual >= 5 * 4 * 29);
+
+    run_overloaded(c, 0, 400, 30);
+    assert_in_range(cluster_count(c, "gossip.probes_sent") - before - usual, usual / 5, usual / 2);
+    assert_int_equal(cluster_count(c, "gossip.suspicions"), 0);
+    cluster_free(c);
+}
+
+static void observers_that_are_always_late_still_find_a_silent_peer(void **unused)
+{
+    (void)unused;
+    struct cluster *c = running(5);
+    for (unsigned round = 0; round < 30; round++) {
+        if (round == 10)
+            node_vanish(c, 4);
+        for (size_t i = 0; i < 4; i++) {
+            node_run_queue(c, i, 400);
+            node_pause(c, i);
+        }
+        cluster_run(c, 1600 * KITH_MS);
+        for (size_t i = 0; i < 4; i++)
+            node_resume(c, i);
+        cluster_run(c, 10 * KITH_MS);
+    }
+    assert_int_equal(node_sees(c, 0, 4), MEMBER_STATE_DEAD);
+    assert_int_equal(cluster_count(c, "gossip.refutations"), 0);
+    cluster_free(c);
+}
+
 static void a_verdict_lists_as_many_observers_as_it_takes(void **unused)
 {
     (void)unused;
@@ -607,6 +688,10 @@ int main(void)
         cmocka_unit_test(a_killed_peer_is_found_within_a_second),
         cmocka_unit_test(a_silent_peer_is_found_within_three_and_a_half_seconds),
         cmocka_unit_test(starved_observers_wait_longer_and_still_find_a_silent_peer),
+        cmocka_unit_test(an_overloaded_host_gets_more_time_but_only_while_it_lasts),
+        cmocka_unit_test(the_overload_of_a_host_delays_neither_its_crash_nor_its_loss_for_long),
+        cmocka_unit_test(overloaded_hosts_probe_less_often),
+        cmocka_unit_test(observers_that_are_always_late_still_find_a_silent_peer),
         cmocka_unit_test(a_verdict_lists_as_many_observers_as_it_takes),
         cmocka_unit_test(a_restarted_peer_is_back_everywhere_within_two_seconds),
         cmocka_unit_test(a_restart_at_once_is_seen_as_one),

@@ -40,16 +40,36 @@ static void only_a_lasting_lag_extends_timeouts_and_it_fades(void **unused)
     struct local_health s = {0};
     for (int i = 0; i < 10; i++)
         local_health_late(&s, LOCAL_HEALTH_LAG_MIN - 1);
-    assert_int_equal(local_health_stretch(&s, KITH_SEC), KITH_SEC);
+    assert_int_equal(local_health_lag(&s), 0);
     local_health_late(&s, KITH_MIN); /* a pause */
-    assert_int_equal(local_health_stretch(&s, KITH_SEC), KITH_SEC);
+    assert_int_equal(local_health_lag(&s), 0);
 
     local_health_late(&s, KITH_MIN);
-    assert_int_equal(local_health_stretch(&s, KITH_SEC),
-                     KITH_SEC + LOCAL_HEALTH_LAG_TIMES * LOCAL_HEALTH_PAUSE);
+    assert_int_equal(local_health_allowance(local_health_lag(&s)),
+                     LOCAL_HEALTH_LAG_TIMES * LOCAL_HEALTH_PAUSE);
     for (int i = 0; i < 30; i++)
         local_health_late(&s, 0);
-    assert_int_equal(local_health_allowance(&s), 0);
+    assert_int_equal(local_health_lag(&s), 0);
+}
+
+static void a_long_run_queue_is_a_lag_up_to_a_limit(void **unused)
+{
+    (void)unused;
+    struct local_health s = {0};
+    local_health_run_queue(&s, 9);
+    assert_int_equal(local_health_lag(&s), 0);
+    assert_int_equal(local_health_probe_gap(&s), 0);
+    local_health_run_queue(&s, 125);
+    local_health_run_queue(&s, 0);
+    assert_int_equal(local_health_allowance(local_health_lag(&s)), 3 * KITH_SEC);
+    assert_int_equal(local_health_probe_gap(&s), KITH_SEC);
+
+    local_health_run_queue(&s, UINT16_MAX);
+    assert_int_equal(local_health_probe_gap(&s), 4 * KITH_SEC);
+    assert_int_equal(local_health_allowance(UINT16_MAX * KITH_MS), 12 * KITH_SEC);
+    for (int i = 0; i < 30; i++)
+        local_health_late(&s, 0);
+    assert_int_equal(local_health_lag(&s), 0);
 }
 
 int main(void)
@@ -58,6 +78,7 @@ int main(void)
         cmocka_unit_test(one_that_is_run_late_has_been_paused_once),
         cmocka_unit_test(one_that_misses_most_doubts_itself_up_to_a_bound),
         cmocka_unit_test(only_a_lasting_lag_extends_timeouts_and_it_fades),
+        cmocka_unit_test(a_long_run_queue_is_a_lag_up_to_a_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
