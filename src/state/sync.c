@@ -245,6 +245,11 @@ void sync_rarely(struct sync *s, bool rarely)
     s->rarely = rarely;
 }
 
+void sync_small_frames(struct sync *s, bool small)
+{
+    s->small_frames = small;
+}
+
 /* Rows changed since the last look: those that are lacking may be on their way. */
 static bool is_busy(struct sync *s, struct turn *t)
 {

@@ -38,6 +38,7 @@
 #define SYNC_SESSIONS      4u
 #define SYNC_CREDIT        4u
 #define SYNC_FRAME_BYTES   65536u
+#define SYNC_SMALL_RECORDS 32u
 
 struct sync;
 
@@ -54,6 +55,9 @@ bool sync_receive(struct sync *s, struct turn *t,
  * SYNC_QUIET, six times at most; and SYNC_SESSIONS_RARE sessions are enough. Neighbours and observers tell
  * their digests anyway and name whom to compare with. */
 void sync_rarely(struct sync *s, bool rarely);
+/* For an overloaded host: it sends, and requests by key, at most SYNC_SMALL_RECORDS records in a frame. Merging a full
+ * frame is one step, which would keep such a host from answering probes for many seconds. */
+void sync_small_frames(struct sync *s, bool small);
 /* A neighbour has reported this peer's digest. If comparisons are rare and this peer has caught up, the next regular
  * one is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours connect all peers, so a row that this peer
  * lacks makes some pair of neighbours differ, and they repair it. */

@@ -5,10 +5,11 @@
 
 /* ---- a frame's worth of records ---- */
 
-void load_init(struct sync_load *load, struct arena *mem)
+void load_init(struct sync_load *load, const struct sync *s, struct arena *mem)
 {
     *load = (struct sync_load){
         .records = arena_array(mem, SYNC_PAGE_RECORDS_MAX_ITEMS, sizeof(*load->records)),
+        .max = s->small_frames ? SYNC_SMALL_RECORDS : SYNC_PAGE_RECORDS_MAX_ITEMS - 1,
     };
 }
 
@@ -28,7 +29,7 @@ bool load_add(struct sync_load *load, const struct state *state, struct digest_i
         more.bytes += content_record(c).len + RECORD_HEAD_BYTES;
         more.wait = wait > more.wait ? wait : more.wait;
     }
-    if (load->n > 0 && (more.bytes > SYNC_FRAME_BYTES || more.n == SYNC_PAGE_RECORDS_MAX_ITEMS))
+    if (load->n > 0 && (more.bytes > SYNC_FRAME_BYTES || more.n > load->max))
         return false;
     *load = more;
     return true;
@@ -164,7 +165,7 @@ static bool answer_want(struct sync *s, struct turn *t, const struct incoming *i
 
     if (sync_want_decode(&question, in->payload, mem, &err) != 0)
         return false;
-    load_init(&load, mem);
+    load_init(&load, s, mem);
     while (rows.done < question.keys_n) {
         struct digest_walk walk;
         struct digest_item *item =
@@ -195,7 +196,7 @@ static bool answer_range(struct sync *s, struct turn *t, const struct incoming *
     struct sync_place place = {question.depth, question.prefix};
     if (!digest_is_node(place.depth, place.prefix) || question.from < place.prefix)
         return false;
-    load_init(&load, mem);
+    load_init(&load, s, mem);
     page.end = load_range(&load, t->state, place, question.from, &page.next);
     page.records = load.records;
     page.records_n = load.n;

@@ -72,15 +72,16 @@ static bool ask_compare(struct turn *t, struct sync_question *q, struct arena *m
     return true;
 }
 
-static bool ask_want(struct sync_question *q)
+static bool ask_want(const struct sync *s, struct sync_question *q)
 {
+    uint32_t max = s->small_frames ? SYNC_SMALL_RECORDS : SYNC_WANT_MAX;
     uint32_t n = q->task.keys_n - q->task.at;
 
     if (n == 0)
         return false;
     struct sync_want want = {
         .keys = q->task.keys + q->task.at,
-        .keys_n = n < SYNC_WANT_MAX ? n : SYNC_WANT_MAX,
+        .keys_n = n < max ? n : max,
     };
     q->kind = WIRE_SYNC_WANT;
     sync_want_encode(&q->payload, &want);
@@ -119,7 +120,7 @@ static bool ask_push(struct sync *s, struct turn *t, struct sync_question *q, st
     struct sync_task *task = &q->task;
     struct sync_load load;
 
-    load_init(&load, mem);
+    load_init(&load, s, mem);
     if (task->step == STEP_PUSH)
         load_keys(t, task, &load);
     else if (!task->last)
@@ -144,7 +145,7 @@ bool ask(struct sync *s, struct turn *t, struct sync_question *q)
         asked = ask_compare(t, q, &mem);
         break;
     case STEP_WANT:
-        asked = ask_want(q);
+        asked = ask_want(s, q);
         break;
     case STEP_RANGE:
         asked = ask_range(q);

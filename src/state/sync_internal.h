@@ -59,6 +59,7 @@ struct sync {
     size_t open;       /* sessions that are */
     kith_time next_us; /* regular comparison; 0: not set yet */
     bool rarely;
+    bool small_frames;
     bool caught_up;
     uint64_t digest;  /* when a regular comparison was due last */
     uint32_t put_off; /* so often, since rows were changing */
@@ -88,12 +89,12 @@ bool answer(struct sync *s, struct turn *t, const struct incoming *in); /* false
 /* A frame's worth of records. */
 struct sync_load {
     struct bytes *records;
-    uint32_t n;
+    uint32_t n, max;
     size_t bytes;
     uint64_t wait; /* as in sync_question */
 };
 
-void load_init(struct sync_load *load, struct arena *mem);
+void load_init(struct sync_load *load, const struct sync *s, struct arena *mem);
 /* Adds the rows of one key hash, from this first one, all or none: so a cursor can stand between two
  * hashes. `walk` stands on it, and behind them afterwards. False: the frame is full. What comes first always fits. */
 bool load_add(struct sync_load *load, const struct state *state, struct digest_item *first,

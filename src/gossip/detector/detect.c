@@ -281,10 +281,16 @@ void detect_wake(struct detect *d, struct turn *t)
     }
 }
 
+static void share_lag(struct detect *d)
+{
+    d->core->lag_us = local_health_lag(&d->local_health);
+    sync_small_frames(d->core->sync, d->core->lag_us >= LOCAL_HEALTH_LAG_HIGH);
+}
+
 void detect_sample(struct detect *d, const struct event_sample *sample)
 {
     local_health_run_queue(&d->local_health, sample->run_queue);
-    d->core->lag_us = local_health_lag(&d->local_health);
+    share_lag(d);
 }
 
 static void drop(struct detect *d, struct probe_state *w)
@@ -486,7 +492,7 @@ static void tick(struct detect *d, struct turn *t, kith_time at_us)
     if (probed > 0 && t->now_us - at_us > (kith_time)d->core->counts.probe_late_us)
         d->core->counts.probe_late_us = (uint64_t)(t->now_us - at_us);
     local_health_late(&d->local_health, t->now_us - at_us);
-    d->core->lag_us = local_health_lag(&d->local_health);
+    share_lag(d);
     local_health_round(&d->local_health, probed, missed);
     d->core->counts.doubt = d->local_health.doubt;
     if (4 * missed > probed)

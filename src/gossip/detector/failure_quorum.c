@@ -45,7 +45,7 @@ static bool is_silent(const struct failure_quorum *j, const struct ulid *id, kit
         return w->missed;
     /* An overloaded host probes less often, and its probes are delayed too. */
     return now_us - w->heard_us >=
-           (j->core->wan ? SILENT_WAN : SILENT_LAN) + 2 * local_health_allowance(j->core->lag_us);
+           (j->core->wan ? SILENT_WAN : SILENT_LAN) + local_health_allowance(j->core->lag_us);
 }
 
 void failure_quorum_send(const struct failure_quorum *j, struct turn *t,

@@ -1,6 +1,6 @@
 #include "gossip/detector/local_health.h"
 
-#define GAPS_PER_ALLOWANCE 3
+#define GAPS_PER_ALLOWANCE 6
 
 bool local_health_wake(struct local_health *s, kith_time now_us, kith_time due_us)
 {
@@ -42,7 +42,7 @@ void local_health_late(struct local_health *s, kith_time late_us)
 void local_health_run_queue(struct local_health *s, uint16_t tasks)
 {
     kith_time wait_us = kith_time_min(tasks * LOCAL_HEALTH_TIME_SLICE, LOCAL_HEALTH_LAG_MAX);
-    if (wait_us > s->lag_us)
+    if (tasks >= LOCAL_HEALTH_TASKS_MIN && wait_us > s->lag_us)
         s->lag_us = wait_us;
 }
 

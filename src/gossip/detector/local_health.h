@@ -29,11 +29,14 @@
 /* More would find a cut into halves too late. */
 #define LOCAL_HEALTH_DOUBT_MAX 2
 /* A smaller lag is the noise of any scheduler. */
-#define LOCAL_HEALTH_LAG_MIN   (20 * KITH_MS)
-#define LOCAL_HEALTH_LAG_MAX   KITH_SEC
+#define LOCAL_HEALTH_LAG_MIN (20 * KITH_MS)
+#define LOCAL_HEALTH_LAG_MAX (2 * KITH_SEC)
+/* From this lag on, a host avoids long steps: sync_small_frames(). */
+#define LOCAL_HEALTH_LAG_HIGH  (100 * KITH_MS)
 #define LOCAL_HEALTH_LAG_TIMES 12
-/* What each task in the run queue adds to the lag. */
-#define LOCAL_HEALTH_TIME_SLICE (2 * KITH_MS)
+/* Each task in the run queue adds a scheduler tick of Debian's kernel. A short queue is usual on a busy host. */
+#define LOCAL_HEALTH_TIME_SLICE (4 * KITH_MS)
+#define LOCAL_HEALTH_TASKS_MIN  10
 
 struct local_health { /* a zeroed one is valid */
     kith_time grace_until_us;

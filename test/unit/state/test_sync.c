@@ -61,6 +61,45 @@ static void an_empty_peer_gets_a_snapshot_in_bounded_frames(void **unused)
     pipes_deinit(&p);
 }
 
+/* The most records that peer 2 merges in a millisecond, until it has all rows of peer 1. */
+static uint64_t largest_merge(uint32_t shared, size_t overloaded, uint8_t asker)
+{
+    struct pipes p;
+    uint64_t most = 0;
+
+    pipes_init(&p, 2, 21);
+    p.delay_us = 5 * KITH_MS;
+    fill(peer(&p, 1), 0, shared);
+    if (shared > 0)
+        copy_all(peer(&p, 1), peer(&p, 2));
+    fill(peer(&p, 1), shared, 5000);
+    sync_small_frames(p.peers[overloaded - 1].sync, true);
+    ask_peer(&p, asker, asker == 1 ? 2 : 1);
+    for (int ms = 0; ms < 20000 && !all_equal(&p); ms++) {
+        uint64_t before = sync_counts(p.peers[1].sync)->rows_in;
+        run_for(&p, KITH_MS);
+        uint64_t merged = sync_counts(p.peers[1].sync)->rows_in - before;
+        most = merged > most ? merged : most;
+    }
+    assert_true(all_equal(&p));
+    pipes_deinit(&p);
+    return most;
+}
+
+static void an_overloaded_peer_repairs_in_small_frames(void **unused)
+{
+    (void)unused;
+    uint64_t limit = (uint64_t)SYNC_CREDIT * SYNC_SMALL_RECORDS;
+
+    assert_in_range(largest_merge(/* shared= */ 0, /* overloaded= */ 1, /* asker= */ 2), 1, limit);
+    assert_in_range(largest_merge(/* shared= */ 5000, /* overloaded= */ 1, /* asker= */ 1), 1,
+                    limit);
+    assert_in_range(largest_merge(/* shared= */ 5000, /* overloaded= */ 2, /* asker= */ 2), 1,
+                    limit);
+    /* The responder alone sizes the pages of a snapshot. */
+    assert_true(largest_merge(/* shared= */ 0, /* overloaded= */ 2, /* asker= */ 2) > limit);
+}
+
 static void an_empty_peer_that_is_asked_is_filled_too(void **unused)
 {
     (void)unused;
@@ -614,6 +653,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(equal_peers_say_so_in_two_small_frames),
         cmocka_unit_test(an_empty_peer_gets_a_snapshot_in_bounded_frames),
+        cmocka_unit_test(an_overloaded_peer_repairs_in_small_frames),
         cmocka_unit_test(an_empty_peer_that_is_asked_is_filled_too),
         cmocka_unit_test(two_that_ask_each_other_carry_each_row_once),
         cmocka_unit_test(one_that_is_nearly_empty_asks_when_it_is_asked),

@@ -111,7 +111,7 @@ static void an_overloaded_host_gets_more_time_but_only_while_it_lasts(void **unu
         node_pause(c, slow);
         cluster_run(c, 4 * KITH_SEC);
         node_resume(c, slow);
-        cluster_run(c, 30 * KITH_SEC);
+        cluster_run(c, 35 * KITH_SEC);
         assert_int_equal(cluster_count(c, "gossip.verdicts_written"), 0);
 
         node_vanish(c, slow);
@@ -132,7 +132,7 @@ static void the_overload_of_a_host_delays_neither_its_crash_nor_its_loss_for_lon
     c = running(5);
     run_overloaded(c, 4, UINT16_MAX, 5);
     node_vanish(c, 4);
-    assert_in_range(cluster_sees(c, 4, MEMBER_STATE_DEAD, KITH_MIN), 1, (12000 + 3500) * KITH_MS);
+    assert_in_range(cluster_sees(c, 4, MEMBER_STATE_DEAD, KITH_MIN), 1, (24000 + 3500) * KITH_MS);
     cluster_free(c);
 }
 
@@ -155,7 +155,7 @@ static void observers_that_are_always_late_still_find_a_silent_peer(void **unuse
 {
     (void)unused;
     struct cluster *c = running(5);
-    for (unsigned round = 0; round < 30; round++) {
+    for (unsigned round = 0; round < 35; round++) {
         if (round == 10)
             node_vanish(c, 4);
         for (size_t i = 0; i < 4; i++) {

@@ -61,13 +61,13 @@ static void a_long_run_queue_is_a_lag_up_to_a_limit(void **unused)
     assert_int_equal(local_health_probe_gap(&s), 0);
     local_health_run_queue(&s, 125);
     local_health_run_queue(&s, 0);
-    assert_int_equal(local_health_allowance(local_health_lag(&s)), 3 * KITH_SEC);
+    assert_int_equal(local_health_allowance(local_health_lag(&s)), 6 * KITH_SEC);
     assert_int_equal(local_health_probe_gap(&s), KITH_SEC);
 
     local_health_run_queue(&s, UINT16_MAX);
     assert_int_equal(local_health_probe_gap(&s), 4 * KITH_SEC);
-    assert_int_equal(local_health_allowance(UINT16_MAX * KITH_MS), 12 * KITH_SEC);
-    for (int i = 0; i < 30; i++)
+    assert_int_equal(local_health_allowance(UINT16_MAX * KITH_MS), 24 * KITH_SEC);
+    for (int i = 0; i < 35; i++)
         local_health_late(&s, 0);
     assert_int_equal(local_health_lag(&s), 0);
 }
