@@ -337,6 +337,11 @@ bool gossip_is_behind(const struct gossip *g)
     return broadcast_is_behind(overlay_broadcasts(g->overlay));
 }
 
+kith_time gossip_overload(const struct gossip *g)
+{
+    return detect_overload(g->detect);
+}
+
 void gossip_forward_now(struct gossip *g, kith_time now_us)
 {
     broadcast_forward_now(overlay_broadcasts(g->overlay), now_us);

@@ -53,6 +53,8 @@ void gossip_broadcast(struct gossip *g, struct turn *t, struct bytes rows_payloa
 void gossip_surge(struct gossip *g, kith_time until_us);
 /* Many broadcasts are on their way to this peer. */
 bool gossip_is_behind(const struct gossip *g);
+/* How long this host's threads wait for a CPU if it is overloaded, else 0. */
+kith_time gossip_overload(const struct gossip *g);
 /* A row that may not wait has arrived. */
 void gossip_forward_now(struct gossip *g, kith_time now_us);
 /* The host was measured; a check of an own instance ended. For the load channel. */

@@ -46,7 +46,7 @@ static void continue_surge(struct pacing *p, bool changing, kith_time now_us)
 {
     if (now_us >= p->resumable_until_us)
         return;
-    p->surge_until_us = now_us + PACING_SURGE_LASTS;
+    p->surge_until_us = now_us + PACING_SURGE_LASTS + PACING_SURGE_LAGS * p->overload_us;
     if (changing)
         p->changing_until_us = p->surge_until_us;
 }
@@ -63,7 +63,7 @@ void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_tim
     if (!row.of_start || members < PACING_SURGE_MEMBERS)
         return;
     if (!token_bucket_take(&p->rows, calm, now_us, 1, /* reserve_permille= */ 0) ||
-        now_us < p->backlog_until_us) {
+        now_us < p->backlog_until_us || p->overload_us > 0) {
         p->resumable_until_us = now_us + PACING_SURGE_RESUMES;
         p->interval_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_BACKLOG_MAX);
     }

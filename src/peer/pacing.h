@@ -24,6 +24,8 @@
 /* Overloaded hosts get rows more slowly than that rate. So for this long after the last row too many, a backlog or any
  * further row of a start continues the surge. During its backlog, each such row counts as one too many. */
 #define PACING_SURGE_RESUMES (20 * KITH_SEC)
+/* On an overloaded host every row of a start is one too many, and the surge lasts longer by so many times its lag. */
+#define PACING_SURGE_LAGS 3
 /* The longest wait grows with the number of live members. Without a backlog it stays below VACANCY_UNHEARD, because the
  * surge may have ended on the other hosts. */
 #define PACING_PER_MEMBER  (100 * KITH_MS)
@@ -37,6 +39,7 @@ struct pacing { /* a zeroed one is valid */
     kith_time surge_until_us, resumable_until_us, interval_us;
     kith_time changing_until_us; /* more own rows are likely */
     kith_time backlog_until_us;
+    kith_time overload_us;  /* gossip_overload(); the caller keeps it current */
     kith_time stored_us;    /* the last batch */
     kith_time own_since_us; /* the oldest own row that waits */
     kith_time due_us;       /* when the wait ends; 0: nothing waits */

@@ -356,6 +356,7 @@ static void take_sample(struct peer *p, struct turn *t, struct event_sample samp
     if (store_watch_is_still(&p->disk))
         sample.memory_permille = LOADS_STILL;
     gossip_sample(p->gossip, t, &sample);
+    p->pacing.overload_us = gossip_overload(p->gossip);
     control_sample(p->control, t);
 }
 

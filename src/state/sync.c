@@ -73,14 +73,15 @@ void sync_free(struct sync *s)
     mem_free(s);
 }
 
-static void send(struct turn *t, const struct sync_session *session, struct sync_question *q)
+static void send(const struct sync *s, struct turn *t, const struct sync_session *session,
+                 struct sync_question *q)
 {
     uint64_t before = effects_wait(t->out, q->wait);
 
     post_send(t->post, t->out, bytes_of(session->uri, session->uri_len), q->kind,
               buf_bytes(&q->payload), q->correlation);
     effects_wait(t->out, before);
-    q->again_us = t->now_us + SYNC_TIMEOUT;
+    q->again_us = t->now_us + SYNC_TIMEOUT + SYNC_TIMEOUT_LAGS * s->overload_us;
     q->tries++;
 }
 
@@ -96,7 +97,7 @@ static void start_question(struct sync *s, struct turn *t, struct sync_session *
         q->correlation = rng_u64(t->rng);
     } while (q->correlation == 0);
     s->counts.asked++;
-    send(t, session, q);
+    send(s, t, session, q);
 }
 
 /* Sends questions while there is credit; ends the session when nothing is left. */
@@ -228,7 +229,7 @@ static void repeat_questions(struct sync *s, struct turn *t, struct sync_session
             return;
         }
         s->counts.repeated++;
-        send(t, session, q);
+        send(s, t, session, q);
     }
 }
 
@@ -245,9 +246,9 @@ void sync_rarely(struct sync *s, bool rarely)
     s->rarely = rarely;
 }
 
-void sync_small_frames(struct sync *s, bool small)
+void sync_overload(struct sync *s, kith_time lag_us)
 {
-    s->small_frames = small;
+    s->overload_us = lag_us;
 }
 
 /* Rows changed since the last look: those that are lacking may be on their way. */

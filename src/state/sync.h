@@ -34,6 +34,7 @@
 #define SYNC_SKIPS_MAX     9u
 #define SYNC_SESSIONS_RARE 2u
 #define SYNC_TIMEOUT       (3 * KITH_SEC)
+#define SYNC_TIMEOUT_LAGS  6
 #define SYNC_TRIES         3u
 #define SYNC_SESSIONS      4u
 #define SYNC_CREDIT        4u
@@ -55,9 +56,10 @@ bool sync_receive(struct sync *s, struct turn *t,
  * SYNC_QUIET, six times at most; and SYNC_SESSIONS_RARE sessions are enough. Neighbours and observers tell
  * their digests anyway and name whom to compare with. */
 void sync_rarely(struct sync *s, bool rarely);
-/* For an overloaded host: it sends, and requests by key, at most SYNC_SMALL_RECORDS records in a frame. Merging a full
- * frame is one step, which would keep such a host from answering probes for many seconds. */
-void sync_small_frames(struct sync *s, bool small);
+/* `lag_us`: how long the threads of this host wait for a CPU if it is overloaded, else 0. Such a host waits
+ * SYNC_TIMEOUT_LAGS times that longer for a response. It sends, and requests by key, at most SYNC_SMALL_RECORDS records
+ * in a frame: merging a full frame is one step, which would keep it from answering probes for many seconds. */
+void sync_overload(struct sync *s, kith_time lag_us);
 /* A neighbour has reported this peer's digest. If comparisons are rare and this peer has caught up, the next regular
  * one is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours connect all peers, so a row that this peer
  * lacks makes some pair of neighbours differ, and they repair it. */

@@ -9,7 +9,7 @@ void load_init(struct sync_load *load, const struct sync *s, struct arena *mem)
 {
     *load = (struct sync_load){
         .records = arena_array(mem, SYNC_PAGE_RECORDS_MAX_ITEMS, sizeof(*load->records)),
-        .max = s->small_frames ? SYNC_SMALL_RECORDS : SYNC_PAGE_RECORDS_MAX_ITEMS - 1,
+        .max = s->overload_us > 0 ? SYNC_SMALL_RECORDS : SYNC_PAGE_RECORDS_MAX_ITEMS - 1,
     };
 }
 

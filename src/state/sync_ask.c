@@ -74,7 +74,7 @@ static bool ask_compare(struct turn *t, struct sync_question *q, struct arena *m
 
 static bool ask_want(const struct sync *s, struct sync_question *q)
 {
-    uint32_t max = s->small_frames ? SYNC_SMALL_RECORDS : SYNC_WANT_MAX;
+    uint32_t max = s->overload_us > 0 ? SYNC_SMALL_RECORDS : SYNC_WANT_MAX;
     uint32_t n = q->task.keys_n - q->task.at;
 
     if (n == 0)

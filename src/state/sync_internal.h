@@ -59,7 +59,7 @@ struct sync {
     size_t open;       /* sessions that are */
     kith_time next_us; /* regular comparison; 0: not set yet */
     bool rarely;
-    bool small_frames;
+    kith_time overload_us; /* see sync_overload() */
     bool caught_up;
     uint64_t digest;  /* when a regular comparison was due last */
     uint32_t put_off; /* so often, since rows were changing */

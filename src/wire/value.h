@@ -34,7 +34,7 @@ struct wire_enum {
     uint32_t values_n;
 };
 
-enum wire_type {
+enum __attribute__((packed)) wire_type {
     WIRE_T_BOOL,
     WIRE_T_U8,
     WIRE_T_U16,
@@ -56,9 +56,13 @@ enum wire_type {
  */
 struct wire_rule {
     /* Whether a change restarts the instance. A struct that says "restart" leaves the answer to its own fields. */
-    enum wire_change { WIRE_CHANGE_LIVE, WIRE_CHANGE_RESTART, WIRE_CHANGE_CONDITIONAL } change;
+    enum __attribute__((packed)) wire_change {
+        WIRE_CHANGE_LIVE,
+        WIRE_CHANGE_RESTART,
+        WIRE_CHANGE_CONDITIONAL
+    } change;
     /* The permission that is needed to set the field, in addition to `run` on the service. */
-    enum wire_needs {
+    enum __attribute__((packed)) wire_needs {
         WIRE_NEEDS_NONE,
         WIRE_NEEDS_HOST,            /* `run` on node:* */
         WIRE_NEEDS_HOST_USER,       /* the same, unless it is a user of a container, or `auto` */
@@ -84,7 +88,7 @@ struct wire_rule {
         WIRE_NEEDS_PORT,            /* `run` on the services that have the port */
     } needs;
     /* What its text refers to. Of a pair, this is about the value. */
-    enum wire_names {
+    enum __attribute__((packed)) wire_names {
         WIRE_NAMES_NOTHING,
         WIRE_NAMES_SERVICE,
         WIRE_NAMES_SERVICE_OR_TAG,
@@ -95,26 +99,27 @@ struct wire_rule {
     uint8_t names_within; /* a bit for each `names` of this field and of those inside it */
 };
 
-/* One field, as its schema file defines it. */
+/* One field, as its schema file defines it. Each process has a private, relocated copy of thousands of these, so the
+ * members are narrow and leave no padding. */
 struct wire_field {
     const char *name;
     const char *path; /* STRUCT.NAME */
-    uint8_t id;       /* key in a map, place (from 1) in an array */
-    enum wire_type type;
-    bool list;
-    bool required;      /* always written, refused when missing */
-    bool optional;      /* a pointer, NULL when absent */
-    bool secret;        /* never printed */
-    bool open;          /* an enum whose later numbers are taken as they are */
-    size_t offset;      /* in the C struct */
-    size_t offset_n;    /* of a list's length */
-    size_t item_size;   /* of a list's items */
-    uint32_t max;       /* bytes, of str and bytes */
-    uint32_t max_items; /* of a list */
-    int64_t min;        /* of integers that are present */
-    uint64_t max_value; /* of integers that are present */
     const struct wire_struct *sub;
     const struct wire_enum *names;
+    int64_t min;        /* of integers that are present */
+    uint64_t max_value; /* of integers that are present */
+    uint32_t offset;    /* in the C struct */
+    uint32_t offset_n;  /* of a list's length */
+    uint32_t item_size; /* of a list's items */
+    uint32_t max;       /* bytes, of str and bytes */
+    uint32_t max_items; /* of a list */
+    uint8_t id;         /* key in a map, place (from 1) in an array */
+    enum wire_type type;
+    bool list;
+    bool required; /* always written, refused when missing */
+    bool optional; /* a pointer, NULL when absent */
+    bool secret;   /* never printed */
+    bool open;     /* an enum whose later numbers are taken as they are */
     struct wire_rule rule;
 };
 

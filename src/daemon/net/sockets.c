@@ -154,7 +154,7 @@ const char *sockets_failure(const struct sockets_event *e)
     if (e->event == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
         return "key is not admitted";
     if (e->event == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL)
-        return "connection closed during the handshake: the other daemon just exited, has another "
+        return "connection closed during the handshake: the other daemon just exited, is paused or overloaded, has another "
                "ring key, or is not kithd";
     switch (e->value) {
     case ZMQ_PROTOCOL_ERROR_ZMTP_CRYPTOGRAPHIC:

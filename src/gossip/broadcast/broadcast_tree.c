@@ -251,7 +251,8 @@ static uint64_t newest_round(const struct broadcast_tree *tr)
 
 static bool is_lost(const struct broadcast_tree *tr, const struct turn *t)
 {
-    return ulid_is_zero(&tr->root) || t->now_us - tr->round_us >= BROADCAST_TREE_LOST ||
+    return ulid_is_zero(&tr->root) ||
+           t->now_us - tr->round_us >= BROADCAST_TREE_LOST + tr->core->allowance_us ||
            (!core_alive(tr->core, &tr->root) && !ulid_equal(&tr->root, &tr->core->self));
 }
 
@@ -315,7 +316,7 @@ static void hear(struct broadcast_tree *tr, struct turn *t, int slot, const stru
         if (slot == tr->parent || tr->distance_us == BROADCAST_TREE_FAR)
             adopt(tr, t, &b->root, b->round);
         else if (tr->choose_us == KITH_NEVER)
-            tr->choose_us = t->now_us + PARENT_GRACE;
+            tr->choose_us = t->now_us + PARENT_GRACE + tr->core->allowance_us / 4;
     } else if (b->round == tr->round) {
         improve(tr, t, slot);
     }

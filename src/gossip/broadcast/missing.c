@@ -5,6 +5,8 @@
 /* A pull is answered in a round trip or, with one loss, so much later; else another is asked. Each one is a copy
  * in the end, so the next ones wait twice as long. */
 #define PULL_MORE (300 * KITH_MS)
+/* A round trip between overloaded hosts waits so often for a CPU. */
+#define PULL_LAGS 3
 
 struct missing_cast *missing_find(struct missing *m, const struct cast_id *id)
 {
@@ -47,10 +49,14 @@ void missing_saw_lag(struct missing *m, kith_time lag_us, kith_time now_us)
         m->lag_until_us = now_us + 2 * m->lag_us;
 }
 
-static void wait_for_the_tree(const struct missing *m, struct missing_cast *l)
+static void wait_for_the_tree(const struct missing *m, const struct core *core,
+                              struct missing_cast *l)
 {
     kith_time until_us = kith_time_min(l->since_us + 2 * m->lag_us, m->lag_until_us);
+    kith_time cpu_until_us = l->since_us + PULL_LAGS * core->lag_us;
 
+    if (cpu_until_us > until_us)
+        until_us = cpu_until_us;
     if (l->pulls == 0 && until_us > l->due_us)
         l->due_us = until_us;
 }
@@ -97,7 +103,7 @@ void missing_pull(struct missing *m, struct core *core, const struct neighbours 
     m->due_us = KITH_NEVER;
     for (uint32_t i = 0; i < m->count;) {
         struct missing_cast *l = &m->items[i];
-        wait_for_the_tree(m, l);
+        wait_for_the_tree(m, core, l);
         if (core_is_surging(core, t->now_us))
             wait_for_budget(m, l, t->now_us);
         int slot = l->due_us <= t->now_us ? whom_to_ask(links, l) : -1;
@@ -111,8 +117,8 @@ void missing_pull(struct missing *m, struct core *core, const struct neighbours 
             if (n[slot] < GRAFT_IDS_MAX_ITEMS)
                 ids[slot][n[slot]++] = l->id;
             l->asked |= 1u << slot;
-            l->due_us =
-                t->now_us + neighbours_rtt_us(links, slot) * 3 / 2 + (PULL_MORE << l->pulls);
+            l->due_us = t->now_us + neighbours_rtt_us(links, slot) * 3 / 2 +
+                        (PULL_MORE << l->pulls) + PULL_LAGS * core->lag_us;
             l->pulls++;
         }
         m->due_us = kith_time_min(m->due_us, l->due_us);

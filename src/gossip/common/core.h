@@ -94,7 +94,9 @@ struct core {
     bool begins_anew;   /* the rows are to be dropped, and the daemon to start once more */
     bool directed;      /* this step's frame came on a connection made for it, not from a PUB */
     kith_time heard_us; /* when any other member was heard last */
-    kith_time lag_us;   /* local_health_lag() */
+    /* How long this host's threads wait for a CPU, and what that adds to a timeout (detector/local_health.h). Without it
+     * an overloaded host gives up on slow responses and asks again, which keeps all hosts overloaded. */
+    kith_time lag_us, allowance_us;
     kith_time surge_until_us; /* see gossip_surge() */
     kith_time well_since_us; /* most of those it probes answer in time since then; 0: they do not */
     bool pushed;             /* this step's frame was a push of rows */

@@ -284,7 +284,8 @@ void detect_wake(struct detect *d, struct turn *t)
 static void share_lag(struct detect *d)
 {
     d->core->lag_us = local_health_lag(&d->local_health);
-    sync_small_frames(d->core->sync, d->core->lag_us >= LOCAL_HEALTH_LAG_HIGH);
+    d->core->allowance_us = local_health_allowance(d->core->lag_us);
+    sync_overload(d->core->sync, local_health_overload(&d->local_health));
 }
 
 void detect_sample(struct detect *d, const struct event_sample *sample)
@@ -347,8 +348,8 @@ void detect_link(struct detect *d, struct turn *t, const struct event_link *link
         if (link->up || !w->subject || w->missed || w->recalled)
             continue;
         detect_probe(d, t, w); /* what was under way may be lost */
-        kith_time due_us = t->now_us + local_health_stretch(&d->local_health, patience_us) +
-                           local_health_allowance(d->core->lag_us);
+        kith_time due_us =
+            t->now_us + local_health_stretch(&d->local_health, patience_us) + d->core->allowance_us;
         detect_arm(d, w, kith_time_min(due_us, w->owed_us + detect_timeout(d, w, t->now_us)));
     }
 }
@@ -543,6 +544,11 @@ uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id)
     struct probe_state_tree tree = d->watches;
     const struct probe_state *w = probe_state_find(&tree, id);
     return w ? (uint64_t)w->srtt_us : 0;
+}
+
+kith_time detect_overload(const struct detect *d)
+{
+    return local_health_overload(&d->local_health);
 }
 
 bool detect_is_alone(const struct detect *d)

@@ -51,6 +51,7 @@ kith_time detect_deadline(const struct detect *d);
 
 bool detect_suspects(const struct detect *d, const struct ulid *id);
 uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id); /* 0: not measured */
+kith_time detect_overload(const struct detect *d);                     /* local_health_overload() */
 bool detect_is_alone(const struct detect *d); /* hears nobody, and considers others dead */
 
 #endif

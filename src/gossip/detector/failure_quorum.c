@@ -1,7 +1,5 @@
 #include "gossip/detector/failure_quorum.h"
 
-#include "gossip/detector/local_health.h"
-
 /* What another said holds for so long; it says it again every three seconds while it stands. */
 #define SAID_HOLDS (7 * KITH_SEC)
 /* What an observer said that another passes on: a lost packet delays it on one of two ways then. It counts for as
@@ -44,8 +42,7 @@ static bool is_silent(const struct failure_quorum *j, const struct ulid *id, kit
     if (w->subject)
         return w->missed;
     /* An overloaded host probes less often, and its probes are delayed too. */
-    return now_us - w->heard_us >=
-           (j->core->wan ? SILENT_WAN : SILENT_LAN) + local_health_allowance(j->core->lag_us);
+    return now_us - w->heard_us >= (j->core->wan ? SILENT_WAN : SILENT_LAN) + j->core->allowance_us;
 }
 
 void failure_quorum_send(const struct failure_quorum *j, struct turn *t,
@@ -161,7 +158,7 @@ static size_t count_agree(const struct probe_state *w, kith_time now_us)
 static bool deaf(const struct failure_quorum *j, const struct turn *t)
 {
     return t->now_us - j->core->heard_us >=
-           (DEAF_AFTER << (2 * j->mistaken)) + local_health_allowance(j->core->lag_us);
+           (DEAF_AFTER << (2 * j->mistaken)) + j->core->allowance_us;
 }
 
 static bool enough(const struct failure_quorum *j, const struct turn *t,

@@ -51,6 +51,11 @@ kith_time local_health_lag(const struct local_health *s)
     return s->lag_us < LOCAL_HEALTH_LAG_MIN ? 0 : s->lag_us;
 }
 
+kith_time local_health_overload(const struct local_health *s)
+{
+    return s->lag_us < LOCAL_HEALTH_LAG_HIGH ? 0 : s->lag_us;
+}
+
 kith_time local_health_allowance(kith_time lag_us)
 {
     return LOCAL_HEALTH_LAG_TIMES * kith_time_min(lag_us, LOCAL_HEALTH_LAG_MAX);

@@ -31,7 +31,7 @@
 /* A smaller lag is the noise of any scheduler. */
 #define LOCAL_HEALTH_LAG_MIN (20 * KITH_MS)
 #define LOCAL_HEALTH_LAG_MAX (2 * KITH_SEC)
-/* From this lag on, a host avoids long steps: sync_small_frames(). */
+/* From this lag on, a host is overloaded. */
 #define LOCAL_HEALTH_LAG_HIGH  (100 * KITH_MS)
 #define LOCAL_HEALTH_LAG_TIMES 12
 /* Each task in the run queue adds a scheduler tick of Debian's kernel. A short queue is usual on a busy host. */
@@ -58,6 +58,8 @@ void local_health_late(struct local_health *s, kith_time late_us);
 void local_health_run_queue(struct local_health *s, uint16_t tasks);
 /* The lag to report to observers; 0 if it is noise. */
 kith_time local_health_lag(const struct local_health *s);
+/* The lag of an overloaded host, else 0. */
+kith_time local_health_overload(const struct local_health *s);
 /* What a lag adds to a timeout. */
 kith_time local_health_allowance(kith_time lag_us);
 /* The least time between two probes of a member. Probes that are much more frequent than their timeout detect nothing

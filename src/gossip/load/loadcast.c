@@ -231,7 +231,7 @@ static bool is_small(const struct loadcast *l)
 
 static kith_time flush_every(const struct loadcast *l)
 {
-    return is_small(l) ? LOADCAST_FLUSH_SMALL : LOADCAST_FLUSH;
+    return is_small(l) ? LOADCAST_FLUSH_SMALL : LOADCAST_FLUSH + l->core->lag_us;
 }
 
 /* So that what everybody sends for everybody stays within what is planned for. */

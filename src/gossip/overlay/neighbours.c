@@ -26,6 +26,11 @@ static void neighbours_look_by(struct neighbours *n, kith_time at_us)
     n->latest_us = kith_time_min(n->latest_us, at_us);
 }
 
+static kith_time ask_timeout(const struct neighbours *n)
+{
+    return NEIGHBOURS_ASK_TAKES + n->core->allowance_us;
+}
+
 /* ---- slots ---- */
 
 bool neighbours_has(const struct neighbours *n, int slot)
@@ -192,8 +197,7 @@ static void ask(struct neighbours *n, struct turn *t, const struct ulid *id, boo
     struct link_request *r = neighbours_asked(n, &nobody);
     if (!r)
         return;
-    *r = (struct link_request){
-        .id = *id, .near = near, .until_us = t->now_us + NEIGHBOURS_ASK_TAKES};
+    *r = (struct link_request){.id = *id, .near = near, .until_us = t->now_us + ask_timeout(n)};
     struct link_ask a = {.near = near, .need = neighbours_count(n) < 2, .rtt_us = (uint64_t)rtt_us};
     struct buf payload = {0};
     link_ask_encode(&payload, &a);
@@ -469,7 +473,7 @@ static void ping_all(struct neighbours *n, struct turn *t)
         bool skip = due && can_skip_ping(s);
         s->again_us = KITH_NEVER;
         s->agrees = false;
-        if (due && s->pings++ == PINGS_MAX)
+        if (due && s->pings++ >= PINGS_MAX + n->core->allowance_us / NEIGHBOURS_PING)
             neighbours_end(n, t, i);
         else if (!skip)
             ping(n, t, &s->id, true);
@@ -633,7 +637,7 @@ static void take_ping(struct neighbours *n, struct turn *t, const struct incomin
         return;
     }
     int slot = neighbours_slot(n, &in->who.id);
-    if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > NEIGHBOURS_ASK_TAKES)
+    if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > ask_timeout(n))
         neighbours_empty(n, slot); /* it does not hold this peer for one */
     else if (slot >= 0)
         n->slots[slot].route = in->route;
@@ -701,7 +705,7 @@ static void take_pong(struct neighbours *n, struct turn *t, const struct incomin
         if (!ulid_equal(&p.near[i], &n->core->self) && core_alive(n->core, &p.near[i]))
             nearby_learn(&n->nearby, &p.near[i], /* rtt_us= */ 0);
     }
-    if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > NEIGHBOURS_ASK_TAKES)
+    if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > ask_timeout(n))
         neighbours_empty(n, slot);
     else if (slot >= 0)
         compare_digests(n, t, &n->slots[slot], p.digest);

@@ -67,6 +67,22 @@ static void own_rows_wait_while_more_are_likely_up_to_the_interval(void **state)
     assert_int_equal(wait_us(1000, others), PACING_SURGE_LASTS);
 }
 
+static void on_an_overloaded_host_one_start_begins_a_longer_surge(void **state)
+{
+    struct pacing large = {.overload_us = KITH_SEC}, small = large;
+
+    (void)state;
+    pacing_add(&large, own, 1000, T0);
+    assert_int_not_equal(decide(&large, T0), PACING_PUSH_AND_STORE);
+    assert_int_equal(pacing_deadline(&large),
+                     T0 + PACING_SURGE_LASTS + PACING_SURGE_LAGS * KITH_SEC);
+    pacing_add(&large, (struct paced_row){.own = true}, 1000, T0); /* a failure */
+    assert_int_equal(decide(&large, T0), PACING_PUSH_AND_STORE);
+
+    pacing_add(&small, own, PACING_SURGE_MEMBERS - 1, T0);
+    assert_int_equal(decide(&small, T0), PACING_PUSH_AND_STORE);
+}
+
 static void nothing_waits_without_a_surge(void **state)
 {
     struct pacing few_rows = after(others, PACING_SURGE_ROWS - 2, MEMBERS);
@@ -237,6 +253,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(own_rows_wait_while_more_are_likely_up_to_the_interval),
+        cmocka_unit_test(on_an_overloaded_host_one_start_begins_a_longer_surge),
         cmocka_unit_test(nothing_waits_without_a_surge),
         cmocka_unit_test(the_wait_ends_with_the_surge),
         cmocka_unit_test(a_backlog_continues_a_recent_surge_but_starts_none),

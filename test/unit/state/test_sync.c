@@ -73,7 +73,7 @@ static uint64_t largest_merge(uint32_t shared, size_t overloaded, uint8_t asker)
     if (shared > 0)
         copy_all(peer(&p, 1), peer(&p, 2));
     fill(peer(&p, 1), shared, 5000);
-    sync_small_frames(p.peers[overloaded - 1].sync, true);
+    sync_overload(p.peers[overloaded - 1].sync, KITH_SEC);
     ask_peer(&p, asker, asker == 1 ? 2 : 1);
     for (int ms = 0; ms < 20000 && !all_equal(&p); ms++) {
         uint64_t before = sync_counts(p.peers[1].sync)->rows_in;
@@ -316,6 +316,22 @@ static void a_silent_peer_is_asked_three_times(void **unused)
     run_for(&p, 3 * SYNC_TIMEOUT);
     assert_true(sync_counts(p.peers[0].sync)->repeated >= 2);
     assert_true(sync_counts(p.peers[0].sync)->given_up >= 1);
+    pipes_deinit(&p);
+}
+
+static void an_overloaded_peer_completes_a_repair_with_slow_responses(void **unused)
+{
+    (void)unused;
+    struct pipes p;
+
+    pipes_init(&p, 2, 22);
+    p.delay_us = 4 * KITH_SEC;
+    fill(peer(&p, 1), 0, 50);
+    for (size_t k = 0; k < 2; k++)
+        sync_overload(p.peers[k].sync, 2 * KITH_SEC);
+    ask_peer(&p, 2, 1);
+    assert_true(run_until_equal(&p, 2 * KITH_MIN));
+    assert_int_equal(sync_counts(p.peers[1].sync)->repeated, 0);
     pipes_deinit(&p);
 }
 
@@ -666,6 +682,7 @@ int main(void)
         cmocka_unit_test(a_snapshot_that_was_cut_off_goes_on_later),
         cmocka_unit_test(one_session_for_each_neighbour_and_not_too_many),
         cmocka_unit_test(a_silent_peer_is_asked_three_times),
+        cmocka_unit_test(an_overloaded_peer_completes_a_repair_with_slow_responses),
         cmocka_unit_test(rows_that_are_not_on_disk_are_not_told),
         cmocka_unit_test(owners_hold_whichever_way_a_row_comes),
         cmocka_unit_test(large_records_go_alone),

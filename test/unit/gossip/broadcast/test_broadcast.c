@@ -139,6 +139,22 @@ static void what_only_others_announced_is_pulled_late(void **unused)
     view_deinit(&v);
 }
 
+static void an_overloaded_host_pulls_later_and_less_often(void **unused)
+{
+    (void)unused;
+    struct view v;
+    in_the_tree(&v);
+    v.core.lag_us = KITH_SEC;
+    view_have(&v, 8, 2, SEQ(1, 1));
+    view_wait(&v, 3 * KITH_SEC - 1);
+    assert_int_equal(view_sent(&v, 8, WIRE_GRAFT), 0);
+    view_wait(&v, 3 * KITH_SEC);
+    assert_int_equal(view_sent(&v, 8, WIRE_GRAFT), 1);
+    view_wait(&v, KITH_SEC);
+    assert_int_equal(view_sent(&v, 8, WIRE_GRAFT), 2);
+    view_deinit(&v);
+}
+
 static void nobody_gets_what_it_announced(void **unused)
 {
     (void)unused;
@@ -394,6 +410,7 @@ int main(void)
         cmocka_unit_test(what_is_sent_aside_does_not_hold_up_payloads),
         cmocka_unit_test(what_an_eager_neighbour_announced_is_pulled_soon),
         cmocka_unit_test(what_only_others_announced_is_pulled_late),
+        cmocka_unit_test(an_overloaded_host_pulls_later_and_less_often),
         cmocka_unit_test(nobody_gets_what_it_announced),
         cmocka_unit_test(a_pull_is_answered_on_its_connection),
         cmocka_unit_test(what_is_old_cannot_be_pulled),

@@ -93,6 +93,41 @@ static size_t pings_of_a_round(struct view *v)
     return view_sent(v, 2, WIRE_LINK_PING);
 }
 
+/* The requests for links in 15 s, of which none gets a response. */
+static size_t unanswered_asks(kith_time allowance_us)
+{
+    struct view v;
+    size_t asks = 0;
+    view_init(&v, 1);
+    v.core.allowance_us = allowance_us;
+    neighbours_start(&v.links, &v.turn);
+    for (int second = 0; second < 15; second++) {
+        neighbours_time(&v.links, &v.turn);
+        v.turn.now_us += KITH_SEC;
+    }
+    for (unsigned member = 2; member <= VIEW_MEMBERS; member++)
+        asks += view_sent(&v, member, WIRE_LINK_ASK);
+    view_deinit(&v);
+    return asks;
+}
+
+static void an_overloaded_host_waits_for_slow_links_instead_of_opening_more(void **unused)
+{
+    (void)unused;
+    assert_true(unanswered_asks(/* allowance_us= */ 0) > (size_t)2 * NEIGHBOURS_WANTED);
+    assert_in_range(unanswered_asks(12 * KITH_SEC), 1, NEIGHBOURS_WANTED);
+
+    struct view v;
+    view_init(&v, 1);
+    v.core.allowance_us = 2 * NEIGHBOURS_PING;
+    int slot = view_link(&v, 2, KITH_MS);
+    for (int round = 0; round < 5; round++)
+        assert_int_equal(pings_of_a_round(&v), 1);
+    assert_int_equal(pings_of_a_round(&v), 0);
+    assert_false(neighbours_has(&v.links, slot));
+    view_deinit(&v);
+}
+
 static void an_equal_digest_saves_one_ping_but_does_not_delay_the_end_of_a_link(void **unused)
 {
     (void)unused;
@@ -125,6 +160,7 @@ int main(void)
         cmocka_unit_test(when_all_are_in_use_the_surplus_ends_all_the_same),
         cmocka_unit_test(a_near_one_in_use_becomes_a_random_one),
         cmocka_unit_test(a_candidate_is_asked_only_if_it_is_nearer_than_the_measured_links),
+        cmocka_unit_test(an_overloaded_host_waits_for_slow_links_instead_of_opening_more),
         cmocka_unit_test(an_equal_digest_saves_one_ping_but_does_not_delay_the_end_of_a_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
