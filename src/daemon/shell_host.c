@@ -155,11 +155,33 @@ static uint64_t meminfo(const char *text, const char *name)
     return kib;
 }
 
-/* The fourth field of /proc/loadavg is "RUNNABLE/ALL" (proc(5)). The averages before it take a minute to rise. One count
+/* The most runnable tasks that can be competing with this thread. Tasks with a low priority, or in one other cgroup,
+ * hardly delay it, however many they are. An idle thread is woken ahead of its competitors, hence the large factor.
+ * The file has the run time, the time waited and the number of time slices (the kernel's sched-stats.rst). */
+static uint64_t sample_competitors(struct host_sampler *s)
+{
+    enum { WAIT_PER_TASK_NS = 250000 };
+    char text[128], *next;
+    read_start(&s->schedstat_fd, "/proc/thread-self/schedstat", text, sizeof text);
+    uint64_t waited_ns = strtoull(text + strcspn(text, " "), &next, 10);
+    uint64_t slices = strtoull(next, /* end= */ NULL, 10);
+    uint64_t most = UINT16_MAX;
+
+    if (slices > s->slices)
+        most = lower(most, (waited_ns - s->waited_ns) / (slices - s->slices) / WAIT_PER_TASK_NS);
+    s->waited_ns = waited_ns;
+    s->slices = slices;
+    return most;
+}
+
+/* The fourth field of /proc/loadavg is "RUNNABLE/ALL" (proc(5)). The averages need a minute to rise. One count
  * can hit a burst on a mostly idle host, so it is weighted by the CPU usage. */
 static uint16_t sample_run_queue(struct host_sampler *s, uint16_t cpu_permille)
 {
     char text[128];
+    uint64_t competitors = sample_competitors(s);
+    if (competitors == 0)
+        return 0;
     read_start(&s->loadavg_fd, "/proc/loadavg", text, sizeof text);
     text[strcspn(text, "/")] = '\0';
     const char *space = strrchr(text, ' ');
@@ -167,7 +189,7 @@ static uint16_t sample_run_queue(struct host_sampler *s, uint16_t cpu_permille)
 
     if (s->cpus == 0)
         s->cpus = online_cpus();
-    return (uint16_t)lower(runnable * cpu_permille / 1000 / s->cpus, UINT16_MAX);
+    return (uint16_t)lower(runnable * cpu_permille / 1000 / s->cpus, competitors);
 }
 
 struct event_sample shell_host_sample(struct host_sampler *s)
@@ -189,5 +211,7 @@ void shell_host_sampler_deinit(struct host_sampler *s)
         close(s->meminfo_fd);
     if (s->loadavg_fd > 0)
         close(s->loadavg_fd);
+    if (s->schedstat_fd > 0)
+        close(s->schedstat_fd);
     *s = (struct host_sampler){0};
 }

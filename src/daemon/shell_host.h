@@ -20,11 +20,12 @@ const char *shell_host_remote_filesystem(const char *dir);
 /* Every IP address of its interfaces, as text; returns how many. What cannot be found out is 0. */
 uint32_t shell_host_addresses(const struct bytes **ret, struct arena *mem);
 
-/* Of the whole host, from /proc/stat, /proc/meminfo and /proc/loadavg. */
+/* Samples the whole host from /proc, and how long the calling thread waits for a CPU. */
 struct host_sampler {     /* a zeroed one is valid: the first sample tells of the time since boot */
     uint64_t busy, total; /* ticks, at the last sample */
-    uint64_t cpus;        /* online; 0: not asked yet */
-    int stat_fd, meminfo_fd, loadavg_fd; /* open if positive */
+    uint64_t waited_ns, slices;                        /* of the thread, at the last sample */
+    uint64_t cpus;                                     /* online; 0: not asked yet */
+    int stat_fd, meminfo_fd, loadavg_fd, schedstat_fd; /* open if positive */
 };
 struct event_sample shell_host_sample(struct host_sampler *s);
 void shell_host_sampler_deinit(struct host_sampler *s);

@@ -27,6 +27,7 @@ static const char *const gauges[] = {
     "gossip.convergence_p50_us",
     "gossip.convergence_p99_us",
     "gossip.doubt",
+    "gossip.lag_us",
     "gossip.neighbours",
     "gossip.probe_late_us",
     "gossip.subscriptions",

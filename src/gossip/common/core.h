@@ -32,6 +32,7 @@
     X(refutations)      /* own incarnation raised */                                               \
     X(pauses)           /* this peer did not run for a while */                                    \
     X(doubt)            /* now: how far it stretches its own time-outs */                          \
+    X(lag_us)           /* now: how long its threads wait for a CPU */                             \
     X(hellos_sent)                                                                                 \
     X(hellos_admitted)                                                                             \
     X(hellos_refused)                                                                              \
@@ -94,7 +95,7 @@ struct core {
     bool begins_anew;   /* the rows are to be dropped, and the daemon to start once more */
     bool directed;      /* this step's frame came on a connection made for it, not from a PUB */
     kith_time heard_us; /* when any other member was heard last */
-    /* How long this host's threads wait for a CPU, and what that adds to a timeout (detector/local_health.h). Without it
+    /* How long this host's threads wait for a CPU, and what it adds to timeouts (detector/local_health.h). Without it
      * an overloaded host gives up on slow responses and asks again, which keeps all hosts overloaded. */
     kith_time lag_us, allowance_us;
     kith_time surge_until_us; /* see gossip_surge() */

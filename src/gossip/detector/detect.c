@@ -284,6 +284,7 @@ void detect_wake(struct detect *d, struct turn *t)
 static void share_lag(struct detect *d)
 {
     d->core->lag_us = local_health_lag(&d->local_health);
+    d->core->counts.lag_us = (uint64_t)d->core->lag_us;
     d->core->allowance_us = local_health_allowance(d->core->lag_us);
     sync_overload(d->core->sync, local_health_overload(&d->local_health));
 }

@@ -6,8 +6,8 @@
  * Pause: a peer that did not run for a while (stopped, swapped out, a sleeping laptop) has a backlog of responses.
  * Nothing counts as missed until it has had time to read them.
  *
- * Doubt: a peer that misses most of the members that it probes extends its timeouts, as Lifeguard does (Dadgar, Phillips
- * and Currey, 2017), by a factor of up to LOCAL_HEALTH_DOUBT_MAX.
+ * Doubt: a peer that misses most of the members that it probes extends its timeouts, as Lifeguard does (Dadgar,
+ * Phillips and Currey, 2017), by a factor of up to LOCAL_HEALTH_DOUBT_MAX.
  *
  * Lag: how long a thread waits for a CPU. A probe and its response wait several times, in the threads of both peers.
  * Hosts are often overloaded together, by one deploy or on one hypervisor, so their agreement does not rule that out.

@@ -38,10 +38,14 @@ static int file_with(const char *text)
     return fd;
 }
 
-static uint16_t run_queue(const char *stat, const char *loadavg)
+static uint16_t run_queue(const char *stat, const char *loadavg, const char *schedstat)
 {
-    struct host_sampler s = {
-        .cpus = 4, .stat_fd = file_with(stat), .loadavg_fd = file_with(loadavg)};
+    struct host_sampler s = {.cpus = 4,
+                             .stat_fd = file_with(stat),
+                             .loadavg_fd = file_with(loadavg),
+                             .schedstat_fd = file_with(schedstat),
+                             .waited_ns = 1000000000,
+                             .slices = 1000};
     uint16_t tasks = shell_host_sample(&s).run_queue;
     shell_host_sampler_deinit(&s);
     return tasks;
@@ -51,11 +55,23 @@ static void the_run_queue_is_for_each_cpu_and_weighted_by_usage(void **unused)
 {
     (void)unused;
     const char *busy = "cpu  60 0 40 0 0 0 0 0\n", *mostly_idle = "cpu  6 0 4 90 0 0 0 0\n";
-    assert_int_equal(run_queue(busy, "0.20 0.18 0.12 400/1280 11206\n"), 100);
-    assert_int_equal(run_queue(mostly_idle, "0.20 0.18 0.12 400/1280 11206\n"), 10);
-    assert_int_equal(run_queue(busy, "9.00 9.00 9.00 99999999999999999999999/1 1\n"), UINT16_MAX);
-    assert_int_equal(run_queue(busy, ""), 0);
-    assert_int_equal(run_queue(busy, "/"), 0);
+    assert_int_equal(run_queue(busy, "0.20 0.18 0.12 400/1280 11206\n", ""), 100);
+    assert_int_equal(run_queue(mostly_idle, "0.20 0.18 0.12 400/1280 11206\n", ""), 10);
+    assert_int_equal(run_queue(busy, "9.00 9.00 9.00 99999999999999999999999/1 1\n", ""),
+                     UINT16_MAX);
+    assert_int_equal(run_queue(busy, "", ""), 0);
+    assert_int_equal(run_queue(busy, "/", ""), 0);
+}
+
+static void tasks_that_do_not_delay_the_daemon_do_not_count(void **unused)
+{
+    (void)unused;
+    const char *busy = "cpu  60 0 40 0 0 0 0 0\n", *loadavg = "0.20 0.18 0.12 400/1280 11206\n";
+    /* Ten time slices since the last sample, after waits of 0.1, 1 and 100 ms. */
+    assert_int_equal(run_queue(busy, loadavg, "5 1001000000 1010\n"), 0);
+    assert_int_equal(run_queue(busy, loadavg, "5 1010000000 1010\n"), 4);
+    assert_int_equal(run_queue(busy, loadavg, "5 2000000000 1010\n"), 100);
+    assert_int_equal(run_queue(busy, loadavg, "0 0 0\n"), 100); /* the kernel does not count */
 }
 
 int main(void)
@@ -63,6 +79,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(folders_of_other_hosts_are_told_from_own_ones),
         cmocka_unit_test(the_run_queue_is_for_each_cpu_and_weighted_by_usage),
+        cmocka_unit_test(tasks_that_do_not_delay_the_daemon_do_not_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
