@@ -13,6 +13,7 @@
  * A link is established when the other peer accepts the request. Both ping it every NEIGHBOURS_PING, and close it after
  * three consecutive pings without a sign of life, or if the other side does not have the link. Responses carry a digest
  * of all rows: if two idle neighbours differ, they repair. After a response with an equal digest, one ping is skipped.
+ * A peer that is short of CPU time waits longer for pings and requests (detector/local_health.h).
  *
  * Limits: NEIGHBOURS_MAX links, NEIGHBOURS_ASKS requests in flight, NEARBY_MAX candidates. A peer that accepted more
  * than NEIGHBOURS_WANTED + 1 links because others needed them closes the surplus later, since the cost of a broadcast
