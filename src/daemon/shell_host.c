@@ -155,7 +155,7 @@ static uint64_t meminfo(const char *text, const char *name)
     return kib;
 }
 
-/* The most runnable tasks that can be competing with this thread. Tasks with a low priority hardly delay it, even
+/* The most runnable tasks that can be competing with this thread. Tasks of one other cgroup hardly delay it, even
  * if they are many. An idle thread is woken ahead of its competitors, hence the large factor.
  * The file has the run time, the time waited and the number of time slices (the kernel's sched-stats.rst). */
 static uint64_t sample_competitors(struct host_sampler *s)
