@@ -2,7 +2,6 @@
 
 #include "base/mem.h"
 #include "sim/measure_internal.h"
-#include "state/hash.h"
 #include "wire/frame.h"
 #include "wire/gen/service.h"
 #include "wire/gen/state.h"
@@ -31,7 +30,6 @@ struct measure *measure_new(uint32_t hosts, const struct net *net, kith_time fro
 
 static void host_deinit(struct measured_host *h)
 {
-    mem_free(h->slots);
     while (h->verdicts) {
         struct verdict *v = h->verdicts;
         h->verdicts = v->next;
@@ -61,6 +59,8 @@ void measure_free(struct measure *m)
     }
     for (uint32_t i = 0; i < m->hosts_n; i++)
         host_deinit(&m->hosts[i]);
+    spread_free(m->placed);
+    spread_free(m->healthy);
     mem_free(m->hosts);
     mem_free(m->held);
     mem_free(m->flaps);
@@ -349,46 +349,55 @@ void measure_belief(struct measure *m, uint32_t host, uint32_t subject, bool ali
 
 /* ---- placements ---- */
 
-/* A host had none of this slot before. */
-static bool is_first(struct measured_host *h, struct bytes key)
-{
-    uint64_t bit = hash64(key) % MEASURE_SLOTS, word = bit / 64, mask = UINT64_C(1) << bit % 64;
-    bool ret = !(h->slots[word] & mask);
-
-    h->slots[word] |= mask;
-    return ret;
-}
-
 void measure_applied(struct measure *m, kith_time now_us)
 {
-    for (uint32_t k = 0; k < m->hosts_n && !m->hosts[k].slots; k++)
-        m->hosts[k].slots = mem_alloc(MEASURE_SLOTS / 8);
+    if (!m->placed) {
+        m->placed = spread_new(m->hosts_n);
+        m->healthy = spread_new(m->hosts_n);
+    }
     m->applied_us = now_us;
 }
 
-/* The batch is handed to the host's disk. */
-static void measure_placed(struct measure *m, uint32_t host, const struct effect_store *batch)
+static void look_at_instance(struct measure *m, uint32_t host, struct bytes stored, uint64_t token)
 {
-    struct measured_host *h = &m->hosts[host];
+    struct record r;
+    struct instance_row row;
+    struct wire_error err;
+    struct arena mem = {0};
+    struct buf slot = {0};
 
-    for (uint32_t k = 0; m->applied_us && k < batch->writes_n; k++) {
+    if (stored.len && record_decode(&r, stored, &mem, &err) == 0 && r.value.len &&
+        instance_row_decode(&row, r.value, &mem, &err) == 0 &&
+        row.state == INSTANCE_STATE_RUNNING) {
+        buf_append(&slot, row.service.b, sizeof(row.service.b));
+        buf_append(&slot, row.slot.data, row.slot.len);
+        spread_write(m->healthy, host, buf_bytes(&slot), token);
+    }
+    buf_deinit(&slot);
+    arena_deinit(&mem);
+}
+
+/* The batch is handed to the host's disk. */
+static void look_at_slots(struct measure *m, uint32_t host, const struct effect_store *batch)
+{
+    for (uint32_t k = 0; m->placed && k < batch->writes_n; k++) {
         const struct store_write *w = &batch->writes[k];
 
-        if (w->local || w->key.data[0] != TABLE_ID_PLACEMENT || !is_first(h, w->key))
+        if (w->local)
             continue;
-        h->placed++;
-        h->placed_token = batch->token;
+        if (w->key.data[0] == TABLE_ID_PLACEMENT)
+            spread_write(m->placed, host, w->key, batch->token);
+        else if (w->key.data[0] == TABLE_ID_INSTANCE)
+            look_at_instance(m, host, w->value, batch->token);
     }
 }
 
 void measure_stored(struct measure *m, uint32_t host, uint64_t token, kith_time now_us)
 {
-    struct measured_host *h = &m->hosts[host];
-
-    if (h->placed_token && token >= h->placed_token) {
-        h->placed_us = now_us;
-        h->placed_token = 0;
-    }
+    if (!m->placed)
+        return;
+    spread_stored(m->placed, host, token, now_us);
+    spread_stored(m->healthy, host, token, now_us);
 }
 
 /* ---- changes ---- */
@@ -423,7 +432,7 @@ void measure_step(struct measure *m, uint32_t host, const struct effects *effect
     for (size_t i = 0; i < effects->count; i++) {
         const struct effect *e = &effects->items[i];
         if (e->kind == EFFECT_STORE)
-            measure_placed(m, host, &e->store);
+            look_at_slots(m, host, &e->store);
         for (uint32_t k = 0; e->kind == EFFECT_STORE && k < e->store.writes_n; k++) {
             const struct store_write *w = &e->store.writes[k];
             if (w->local)

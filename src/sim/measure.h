@@ -28,7 +28,8 @@
  *   endpoint, on the hosts that run a service that needs it. Each peer is sampled every MEASURE_LOADS_EVERY, and ages
  *   are in tenths of a second.
  * - placed: the time from the last `apply` of a scenario until a host has on its disk a placement for every slot that
- *   any host has one for.
+ *   any host has one for. placed_slots is the number of those slots. healthy and healthy_slots: the same for the slots
+ *   whose instance has been healthy.
  * - bytes: of frames, including the envelope, without the overhead of TCP, ZMTP and CURVE. A published frame counts
  *   once for each subscriber. sent_worst_kind_*: those of the peer that sent most.
  * - connections: the maximum at any moment, outgoing and incoming. connections_worst_*: those of the peer that had

@@ -3,6 +3,7 @@
 /* What measure.c gathers and measure_result.c reads. */
 #include "base/tree.h"
 #include "sim/measure.h"
+#include "sim/spread.h"
 
 #define MEASURE_LANES   8
 #define MEASURE_KINDS   256
@@ -11,9 +12,6 @@
 #define MEASURE_COPIES_FOR (60 * KITH_SEC)
 /* A peer that loses so many of its packets is odd. */
 #define MEASURE_LOSSY_PPM 500000u
-
-/* Bits for placements: with 10,000 some hundreds share one, at all hosts the same ones. */
-#define MEASURE_SLOTS (1u << 18)
 
 /* Ages, in tenths of a second; the last holds all that are older. */
 #define MEASURE_AGES 601
@@ -38,11 +36,7 @@ struct measured_host {
     uint64_t lane_bytes[MEASURE_LANES];
     uint64_t load_bytes;
     uint64_t kind_bytes[MEASURE_KINDS];
-    kith_time loads_us;    /* when its loads are looked at next */
-    uint64_t *slots;       /* a bit for each that it has a placement of, by the hash of its key */
-    uint32_t placed;       /* how many */
-    uint64_t placed_token; /* of the batch with the last of them, as long as that is not on disk */
-    kith_time placed_us;   /* when it was */
+    kith_time loads_us; /* when its loads are looked at next */
     uint64_t bytes, frames;
     struct death *death;      /* it is down */
     struct verdict *verdicts; /* against it, newest first */
@@ -103,7 +97,8 @@ struct measure {
     uint64_t split_pairs, split_unseen; /* at healing */
     struct ages load_ages, needed_ages;
     uint64_t verdicts, false_n, late_n, false_held;
-    kith_time applied_us; /* when services were last; 0: never */
+    kith_time applied_us;            /* when services were last; 0: never */
+    struct spread *placed, *healthy; /* of slots; NULL before the first apply */
     struct measure_false first[MEASURE_FALSE_KEPT];
     uint64_t kind_frames[MEASURE_KINDS];
 };

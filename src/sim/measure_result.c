@@ -189,21 +189,19 @@ static void writes(const struct measure *m, struct measure_result *ret)
     row(ret, "write_copies", "", &copies);
 }
 
-static void placed(const struct measure *m, struct measure_result *ret)
+static void slots(const struct measure *m, const struct spread *spread, const char *name,
+                  struct measure_result *ret)
 {
-    struct samples placed = {0};
-    uint32_t most = 0;
-    for (uint32_t i = 0; i < m->hosts_n; i++)
-        most = m->hosts[i].placed > most ? m->hosts[i].placed : most;
+    struct samples times = {0};
     for (uint32_t i = 0; i < m->hosts_n; i++) {
-        const struct measured_host *h = &m->hosts[i];
-        if (h->placed == most && !h->placed_token)
-            add(&placed, (double)(h->placed_us - m->applied_us) / 1000.0);
+        kith_time since_us;
+        if (spread_complete(spread, i, &since_us))
+            add(&times, (double)(since_us - m->applied_us) / 1000.0);
         else
-            placed.missing += h->runs;
+            times.missing += m->hosts[i].runs;
     }
-    single(ret, "placed_slots", "", most);
-    row(ret, "placed", "ms", &placed);
+    single(ret, made_name(ret, "", name, "_slots"), "", spread_keys(spread));
+    row(ret, name, "ms", &times);
 }
 
 /* By kind of frame: the mean of all, and what the one sent that sent most. */
@@ -339,8 +337,10 @@ void measure_finish(struct measure *m, kith_time now_us, struct measure_result *
         splits(m, ret);
     if (m->writes)
         writes(m, ret);
-    if (m->applied_us)
-        placed(m, ret);
+    if (m->placed) {
+        slots(m, m->placed, "placed", ret);
+        slots(m, m->healthy, "healthy", ret);
+    }
     if (now_us > m->from_us)
         traffic(m, now_us, ret);
     ages(&m->load_ages, "load_age", ret);

@@ -31,6 +31,7 @@ kith_sim = static_library(
         'sim_queue.c',
         'sim_view.c',
         'site.c',
+        'spread.c',
         'world.c',
     ),
     include_directories: kith_inc,

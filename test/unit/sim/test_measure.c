@@ -2,9 +2,11 @@
 
 #include "base/mem.h"
 #include "wire/frame.h"
+#include "wire/gen/service.h"
 
 #include "test.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define HOSTS 4
@@ -314,6 +316,86 @@ static void ages_of_loads_are_those_of_other_hosts_that_run(void **unused)
     world_deinit(&w);
 }
 
+static void write_batch(struct world *w, uint32_t host, struct store_write write, uint64_t token)
+{
+    struct effect e = {.kind = EFFECT_STORE,
+                       .store = {.writes = &write, .writes_n = 1, .token = token}};
+
+    measure_step(w->m, host, &(struct effects){.items = &e, .count = 1}, w->members[host], 0);
+}
+
+static void write_placements(struct world *w, uint32_t host, uint32_t from, uint32_t to,
+                             uint64_t token)
+{
+    for (uint32_t slot = from; slot < to; slot++) {
+        char key[16];
+
+        snprintf(key, sizeof(key), "%c%u", TABLE_ID_PLACEMENT, (unsigned)slot);
+        write_batch(w, host, (struct store_write){.key = bytes_str(key)}, token);
+    }
+}
+
+static void every_placed_slot_is_counted_once(void **unused)
+{
+    (void)unused;
+    struct world w;
+
+    world_init(&w);
+    measure_applied(w.m, KITH_SEC);
+    write_placements(&w, 0, 0, 10000, 1);
+    measure_stored(w.m, 0, 1, 2 * KITH_SEC);
+    write_placements(&w, 0, 0, 10000, 2);
+    measure_stored(w.m, 0, 2, 5 * KITH_SEC);
+    write_placements(&w, 1, 1, 10000, 1); /* lacks a slot */
+    measure_stored(w.m, 1, 1, 2 * KITH_SEC);
+    write_placements(&w, 2, 0, 10000, 2); /* only an earlier batch is on its disk */
+    measure_stored(w.m, 2, 1, 2 * KITH_SEC);
+    measure_finish(w.m, 10 * KITH_SEC, &w.result);
+    assert_int_equal(value_of(&w, "placed_slots"), 10000);
+    assert_int_equal(value_of(&w, "placed"), 1000);
+    assert_int_equal(row_of(&w, "placed")->missing, HOSTS - 1);
+    assert_int_equal(value_of(&w, "healthy_slots"), 0);
+    assert_int_equal(row_of(&w, "healthy")->missing, HOSTS);
+    world_deinit(&w);
+}
+
+static void write_instance(struct world *w, uint32_t host, uint8_t id, const char *slot,
+                           enum instance_state state)
+{
+    uint8_t key[] = {TABLE_ID_INSTANCE, id};
+    struct buf value = {0}, record = {0};
+
+    instance_row_encode(&value, &(struct instance_row){.slot = bytes_str(slot), .state = state});
+    record_encode(&record, &(struct record){.table = TABLE_ID_INSTANCE,
+                                            .key = bytes_of(&key[1], 1),
+                                            .value = buf_bytes(&value)});
+    write_batch(w, host, (struct store_write){.key = bytes_of(key, 2), .value = buf_bytes(&record)},
+                id);
+    measure_stored(w->m, host, id, (1 + id) * KITH_SEC);
+    buf_deinit(&value);
+    buf_deinit(&record);
+}
+
+static void a_slot_is_healthy_with_its_first_healthy_instance(void **unused)
+{
+    (void)unused;
+    struct world w;
+
+    world_init(&w);
+    measure_applied(w.m, KITH_SEC);
+    for (uint32_t host = 0; host < HOSTS; host++) {
+        write_instance(&w, host, 1, "0", INSTANCE_STATE_RUNNING);
+        write_instance(&w, host, 2, "1", host ? INSTANCE_STATE_RUNNING : INSTANCE_STATE_STARTING);
+        write_instance(&w, host, 3, "0", INSTANCE_STATE_RUNNING);
+        write_instance(&w, host, 4, "2", INSTANCE_STATE_FAILED);
+    }
+    measure_finish(w.m, 10 * KITH_SEC, &w.result);
+    assert_int_equal(value_of(&w, "healthy_slots"), 2);
+    assert_int_equal(value_of(&w, "healthy"), 2000);
+    assert_int_equal(row_of(&w, "healthy")->missing, 1);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -326,6 +408,8 @@ int main(void)
         cmocka_unit_test(who_was_to_restart_and_did_not_is_missing),
         cmocka_unit_test(frames_are_counted_by_lane_and_kind),
         cmocka_unit_test(ages_of_loads_are_those_of_other_hosts_that_run),
+        cmocka_unit_test(every_placed_slot_is_counted_once),
+        cmocka_unit_test(a_slot_is_healthy_with_its_first_healthy_instance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
