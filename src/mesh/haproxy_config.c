@@ -27,8 +27,12 @@
 /* How long a request waits for an endpoint that has as many as it may have. */
 #define QUEUE "100ms"
 
-/* All headers of a message have to fit into one buffer. The reserve is for those that the ingress adds. */
-#define HEADERS "  tune.bufsize 65536\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
+/* All headers of a message have to fit into one buffer. The reserve is for those that the ingress adds.
+ *
+ * The size is 64 KiB plus 112 bytes. HAProxy copies the whole buffer of each request that it may retry. With malloc's
+ * overhead, adjacent buffers of exactly 64 KiB are 16 bytes apart within a page. At that distance, memcpy() is 20 times
+ * slower on AMD Zen 3 (glibc bug 30994). With this size, they are 128 bytes apart. */
+#define HEADERS "  tune.bufsize 65648\n  tune.maxrewrite 4096\n  tune.http.maxhdr 256\n"
 
 void haproxy_quote(struct buf *out, struct bytes text)
 {
