@@ -30,6 +30,9 @@ def change(held_ms, copies):
 CASES = {
     "silent": ("silent", None, KNOWN + [("verdict_spread", "p999", "ms", 400)]),
     "silent-10000": ("silent-short", 10000, [("death_known", "max", "ms", 4000), *KNOWN[1:]]),
+    "deploy": ("deploy", None, [("placed", "p50", "ms", None), ("placed", "max", "ms", None), ("placed", "missing", "", 0),
+                                ("healthy_slots", "max", "", None), ("healthy", "p50", "ms", None), ("healthy", "max", "ms", None),
+                                ("healthy", "missing", "", 0), ("false_verdicts", "max", "", 0)]),
     "silent-loss-10": ("silent-loss-10", None, KNOWN + [("verdict_spread", "p999", "ms", 500)]),
     "silent-loss": ("silent-loss", None, KNOWN + [("verdict_spread", "p999", "ms", 700)]),
     "tenth": ("tenth", None, KNOWN),
@@ -60,6 +63,8 @@ CASES = {
     "restart-all": ("restart-all", None, [("one_view_after_bounce", "max", "ms", 20000), ("one_view_after_bounce", "missing", "", 0),
                                           ("wrong_at_end", "max", "", 0)]),
 }
+# case: the instances that its scenario applies. All of them have to become healthy.
+INSTANCES = {"deploy": 10000}
 
 
 # A thousand peers are looked at in turns, and each look is elsewhere in memory: a quarter less time in large pages.
@@ -107,13 +112,14 @@ RSS = "rss_bytes_per_peer"  # the process at its largest, by the number of its p
 HEAP = "heap_bytes_per_peer"  # what is allocated in the end; in builds with sanitizers the one that says something
 
 
-def memory_limit(metric, peers):
-    """Bytes for each simulated peer: a fixed part, and what it holds of each member. All peers together have 16 GB."""
-    return min((512 << 10) + 500 * peers if metric == HEAP else (1 << 20) + 640 * peers, 16 * 10**9 // peers)
+def memory_limit(metric, peers, instances):
+    """Bytes for each simulated peer: a fixed part, and what it holds of each member and instance. All peers together have 16 GB."""
+    idle = (512 << 10) + 500 * peers if metric == HEAP else (1 << 20) + 640 * peers
+    return min(idle + 1500 * instances, 16 * 10**9 // peers)
 
 
 def row_of_memory(case, metric, results):
-    worst, must = max(r[metric] for r in results), memory_limit(metric, results[0]["peers"])
+    worst, must = max(r[metric] for r in results), memory_limit(metric, results[0]["peers"], INSTANCES.get(case, 0))
     return {"bench": "gossip", "case": case, "metric": metric, "unit": "B", "kith": worst, "peer": None, "peer_value": None,
             "ratio": None, "n": len(results), "p50": sorted(r[metric] for r in results)[len(results) // 2], "p99": worst,
             "must": must, "ok": worst <= must, "peers": results[0]["peers"], "seeds": [r["seed"] for r in results],
@@ -127,6 +133,8 @@ def rows_of(case, results):
         measured = sorted(v for v in values if v is not None)
         worst = measured[-1] if measured else None
         ok = len(measured) == len(values) and (must is None or worst <= must)
+        if metric == "healthy_slots":
+            ok = ok and measured[0] == INSTANCES[case]
         yield {"bench": "gossip", "case": case, "metric": metric + ("" if field == "max" else "_" + field), "unit": unit,
                "kith": worst, "peer": None, "peer_value": None, "ratio": None, "n": len(measured),
                "p50": measured[len(measured) // 2] if measured else None, "p99": worst, "must": must, "ok": ok,

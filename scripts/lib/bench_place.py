@@ -65,7 +65,7 @@ def spread(rows: Rows) -> None:
     placed = json.loads(done.stdout)["measured"]["placed"]
     for name, key in (("until half of the hosts have all placements", "p50"), ("the same for 99 %", "p99")):
         rows.add("2,000 on 200 simulated hosts", name, "ms", placed[key])
-    rows.add("2,000 on 200 simulated hosts", "hosts that lack some after 2 s", "", placed["missing"])
+    rows.add("2,000 on 200 simulated hosts", "hosts that lack some after 6 s", "", placed["missing"], must=0)
 
 
 def place(options: argparse.Namespace) -> Rows:

@@ -1,6 +1,6 @@
-# 10,000 instances start on 1,000 hosts. docs/internals/sizing.md has the time and memory that it needs.
+# 10,000 instances start on 1,000 hosts. It runs until the slowest host has all of them as healthy.
 peers: 1000
-until: 16s
+until: 72s
 warm: true
 latency: planetlab
 check: off
