@@ -1,4 +1,4 @@
-# 10,000 instances start on 1,000 hosts. It runs until the slowest host has all of them as healthy.
+# 10,000 instances start on 1,000 hosts. The duration leaves the slowest host time to have all of them as healthy.
 peers: 1000
 until: 72s
 warm: true
