@@ -20,9 +20,11 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#define FIRST_BYTES (UINT64_C(1) << 30)
-#define STEP_BYTES  (UINT64_C(64) << 20)
-#define DIRECTORY   (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+#define FIRST_BYTES         (UINT64_C(1) << 30)
+#define STEP_BYTES          (UINT64_C(64) << 20)
+#define MKFS_METADATA_BYTES (UINT64_C(8) << 20)
+#define BALANCE_BYTES       (UINT64_C(384) << 20) /* unallocated; a balance without space can abort */
+#define DIRECTORY           (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
 
 static bool fail(struct pool *p, const char *verb, const char *path)
 {
@@ -272,42 +274,63 @@ static bool grow(struct pool *p, const struct stat *image, uint64_t lacking, uin
     return more >= lacking || backup_job_has_room(p->job, p->above, lacking - more, "the pool");
 }
 
+/* mkfs.btrfs leaves one chunk of 8 MiB for metadata, and the kernel adds another only when that is full. By then large
+ * extents, which fit badly into the small chunks of a small pool, can have taken all space for data. Writes then fail in
+ * a half-empty pool. A balance replaces the chunk by one of full size. If it fails, the next reservation tries again. */
+static void enlarge_metadata(struct pool *p)
+{
+    struct btrfs_ioctl_balance_args args = {.flags = BTRFS_BALANCE_METADATA};
+    struct pool_space space;
+
+    if (!pool_layout_measure(p->root, &space) || !space.metadata ||
+        space.metadata > MKFS_METADATA_BYTES || space.unallocated < BALANCE_BYTES)
+        return;
+    int root = open(p->root, DIRECTORY);
+
+    if (root >= 0) {
+        (void)ioctl(root, BTRFS_IOC_BALANCE_V2, &args);
+        close(root);
+    }
+}
+
 static bool reserve_in_image(struct pool *p, uint64_t bytes)
 {
-    struct statvfs fs;
+    struct pool_space space;
     struct stat image;
 
-    if (stat(p->image, &image) != 0 || statvfs(p->root, &fs) != 0)
+    if (stat(p->image, &image) != 0 || !pool_layout_measure(p->root, &space))
         return fail(p, "measure", p->image);
     /* fstrim punches holes into the image, whatever the mount options are. */
     if ((uint64_t)image.st_blocks * 512 < (uint64_t)image.st_size &&
         !allocate(p, p->image, (uint64_t)image.st_size))
         return false;
     /* A crash may have come between the growth of the image and that of the file system. */
-    if ((uint64_t)fs.f_blocks * fs.f_frsize + STEP_BYTES <= (uint64_t)image.st_size &&
-        !(resize(p) && statvfs(p->root, &fs) == 0))
+    if (space.size + STEP_BYTES <= (uint64_t)image.st_size &&
+        !(resize(p) && pool_layout_measure(p->root, &space)))
         return false;
-    uint64_t left = (uint64_t)fs.f_bavail * fs.f_frsize, headroom = pool_layout_headroom(&fs);
+    uint64_t wanted = bytes + space.headroom;
 
-    return left >= bytes + headroom || grow(p, &image, bytes + headroom - left, headroom);
+    return space.left >= wanted || grow(p, &image, wanted - space.left, space.headroom);
 }
 
 bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
 {
-    struct statvfs fs;
+    struct pool_space space;
 
     if (!p->image)
         return !bytes || backup_job_has_room(p->job, p->root, bytes, "the pool");
     int lock = lock_image(p);
     bool ok = lock >= 0 && reserve_in_image(p, bytes);
 
-    if (lock >= 0)
+    if (lock >= 0) {
+        enlarge_metadata(p);
         close(lock);
-    if (ok || statvfs(p->root, &fs) != 0 || (uint64_t)fs.f_bavail * fs.f_frsize < bytes)
+    }
+    if (ok || !pool_layout_measure(p->root, &space) || space.left < bytes)
         return ok;
     *ret_warning =
         arena_printf(&p->job->mem, "the pool has %" PRIu64 " MiB free and cannot grow: %s",
-                     (uint64_t)fs.f_bavail * fs.f_frsize >> 20, buf_cstr(&p->job->why));
+                     space.left >> 20, buf_cstr(&p->job->why));
     return true;
 }
 

@@ -99,12 +99,20 @@ static bool is_complete(const char *path)
     return pool_subvolume_info(path, &info) && memcmp(info.received_uuid, none, sizeof(none)) != 0;
 }
 
+/* A stream does not announce its size, so the pool grows as it arrives. If it cannot, the rest may still fit. */
+static void keep_headroom(void *arg)
+{
+    (void)pool_set_reserve(arg, 0);
+}
+
 /* Without --chroot, paths in the stream could leave the directory. */
 static bool download(struct pool_set *s, const char *incoming)
 {
     struct backup_job *job = s->job;
     struct subprocess receive = {
-        .argv = (const char *[]){"btrfs", "--quiet", "receive", "-e", "--chroot", incoming, NULL}};
+        .argv = (const char *[]){"btrfs", "--quiet", "receive", "-e", "--chroot", incoming, NULL},
+        .pace = keep_headroom,
+        .arg = s};
     char line[LINE_BYTES];
 
     offer_parents(s);

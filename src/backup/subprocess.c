@@ -22,6 +22,13 @@
 #define LOOK_MS     100
 
 enum { OUTPUT, ERRORS, STREAMS };
+enum { EXIT = STREAMS, INPUT, POLLED };
+
+/* The pipe to a paced program. Its read end stays open here, so that the program's exit raises no SIGPIPE. */
+struct relay {
+    int pipe[2];
+    size_t bytes; /* since the last call of `pace` */
+};
 
 static void limit_writes(const void *arg)
 {
@@ -34,17 +41,19 @@ static void limit_writes(const void *arg)
 }
 
 /* Returns 0 or an errno. */
-static int start_subprocess(pid_t *ret, const struct subprocess *p, int pipes[STREAMS][2])
+static int start_subprocess(pid_t *ret, const struct subprocess *p, int pipes[STREAMS][2],
+                            struct relay *relay)
 {
-    if (pipe2(pipes[OUTPUT], O_CLOEXEC) != 0 || pipe2(pipes[ERRORS], O_CLOEXEC) != 0)
+    if (pipe2(pipes[OUTPUT], O_CLOEXEC) != 0 || pipe2(pipes[ERRORS], O_CLOEXEC) != 0 ||
+        (p->pace && pipe2(relay->pipe, O_CLOEXEC) != 0))
         return errno;
+    int input = p->pace ? relay->pipe[0] : p->input;
     struct spawn_plan plan = {
         .argv = p->argv,
         .env = p->env,
         .cwd = p->cwd,
-        .fds = {p->input ? p->input : SPAWN_INHERIT,
-                p->passes_output ? SPAWN_INHERIT : pipes[OUTPUT][1], pipes[ERRORS][1], STDIN_FILENO,
-                STDOUT_FILENO},
+        .fds = {input ? input : SPAWN_INHERIT, p->passes_output ? SPAWN_INHERIT : pipes[OUTPUT][1],
+                pipes[ERRORS][1], STDIN_FILENO, STDOUT_FILENO},
         .fds_n = p->keeps_streams ? 5 : 3,
         .death_signal = SIGKILL,
         .before_exec = limit_writes,
@@ -75,9 +84,29 @@ static void keep_end(struct buf *errors)
     errors->len = ERRORS_KEPT;
 }
 
+/* `ready` is the side that has held up the relay. If nothing can be moved although it is ready, the other side is. */
+static void relay_some(const struct subprocess *p, struct relay *relay, struct pollfd *ready)
+{
+    ssize_t moved = splice(STDIN_FILENO, NULL, relay->pipe[1], NULL,
+                           SUBPROCESS_PACE_BYTES - relay->bytes, SPLICE_F_NONBLOCK);
+
+    if (moved > 0) {
+        relay->bytes = (relay->bytes + (size_t)moved) % SUBPROCESS_PACE_BYTES;
+        if (relay->bytes == 0)
+            p->pace(p->arg);
+    } else if (moved < 0 && (errno == EAGAIN || errno == EINTR)) {
+        *ready = ready->fd == STDIN_FILENO
+                     ? (struct pollfd){.fd = relay->pipe[1], .events = POLLOUT}
+                     : (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
+    } else {
+        close(relay->pipe[1]);
+        relay->pipe[1] = ready->fd = -1;
+    }
+}
+
 /* What it has left running may keep the pipes open, so its exit decides. */
-static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[STREAMS + 1],
-                  struct buf texts[STREAMS])
+static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[POLLED],
+                  struct buf texts[STREAMS], struct relay *relay)
 {
     kith_time until_us = p->timeout_us ? clock_now_us() + p->timeout_us : KITH_NEVER;
     size_t output_max = p->output_max ? p->output_max : OUTPUT_MAX;
@@ -85,8 +114,8 @@ static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[STREA
     int status = 0;
 
     while (texts[OUTPUT].len <= output_max && (!exited || more) && clock_now_us() < until_us) {
-        if (!exited)
-            poll(fds, STREAMS + 1, LOOK_MS);
+        if (!exited && poll(fds, POLLED, LOOK_MS) > 0 && fds[INPUT].revents)
+            relay_some(p, relay, &fds[INPUT]);
         exited = exited || waitpid(pid, &status, WNOHANG) == pid;
         more = read_some(&fds[OUTPUT], &texts[OUTPUT]);
         more = read_some(&fds[ERRORS], &texts[ERRORS]) || more;
@@ -104,11 +133,12 @@ static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[STREA
 int subprocess_run(struct subprocess *p, struct arena *mem)
 {
     int pipes[STREAMS][2] = {{-1, -1}, {-1, -1}};
-    struct pollfd fds[STREAMS + 1];
+    struct relay relay = {.pipe = {-1, -1}};
+    struct pollfd fds[POLLED];
     struct buf texts[STREAMS] = {{0}};
     struct process child = {.pidfd = -1};
     pid_t pid = -1;
-    int error = start_subprocess(&pid, p, pipes);
+    int error = start_subprocess(&pid, p, pipes, &relay);
 
     if (error)
         buf_printf(&texts[ERRORS], "cannot start it: %s", strerror(error));
@@ -119,11 +149,14 @@ int subprocess_run(struct subprocess *p, struct arena *mem)
         fcntl(pipes[i][0], F_SETFL, O_NONBLOCK);
         fds[i] = (struct pollfd){.fd = pipes[i][0], .events = POLLIN};
     }
-    fds[STREAMS] = (struct pollfd){.fd = child.pidfd, .events = POLLIN};
-    p->status = error ? 1 : follow(p, pid, fds, texts);
+    fds[EXIT] = (struct pollfd){.fd = child.pidfd, .events = POLLIN};
+    fds[INPUT] = (struct pollfd){.fd = p->pace ? STDIN_FILENO : -1, .events = POLLIN};
+    p->status = error ? 1 : follow(p, pid, fds, texts, &relay);
     p->output = arena_bytes(mem, buf_bytes(&texts[OUTPUT]));
     p->errors = arena_str(mem, buf_bytes(&texts[ERRORS]));
     process_close(&child);
+    close(relay.pipe[0]);
+    close(relay.pipe[1]);
     for (int i = 0; i < STREAMS; i++) {
         close(pipes[i][0]);
         buf_deinit(&texts[i]);

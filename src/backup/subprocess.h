@@ -8,6 +8,8 @@
 #define SUBPROCESS_TIMED_OUT (-1)
 #define SUBPROCESS_TOO_MUCH  (-2) /* it has printed more than `output_max` */
 
+#define SUBPROCESS_PACE_BYTES ((size_t)32 << 20)
+
 struct subprocess {
     const char *const *argv;
     char *const *env;     /* NULL: the caller's */
@@ -18,6 +20,10 @@ struct subprocess {
     const char *writable; /* if set, the only directory that it can write to (write_limit.h) */
     kith_time timeout_us; /* 0: none */
     size_t output_max;    /* 0: 64 MiB */
+    /* If set, the caller's standard input is relayed to it, and this is called after every SUBPROCESS_PACE_BYTES.
+     * It gets no more input until the call returns. */
+    void (*pace)(void *arg);
+    void *arg;
     /* Filled in: */
     int status;          /* as returned */
     struct bytes output; /* its standard output */

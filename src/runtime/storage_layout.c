@@ -1,12 +1,18 @@
 #include "runtime/storage_layout.h"
 
 #include "base/volume_names.h"
+#include "os/file.h"
 #include "runtime/images.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <limits.h>
+#include <linux/btrfs.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 char *storage_volume_path(struct arena *mem, const char *data, const struct ulid *id,
@@ -81,15 +87,73 @@ void storage_restrict(const char *data)
 
 /* ---- the pool ---- */
 
-#define HEADROOM_MIN   (UINT64_C(512) << 20) /* btrfs allocates metadata in chunks of up to 256 MiB */
-#define HEADROOM_MAX   (UINT64_C(16) << 30)
-#define HEADROOM_SHARE 4
+#define HEADROOM_MIN      (UINT64_C(512) << 20) /* btrfs allocates metadata in chunks of up to 256 MiB */
+#define HEADROOM_MAX      (UINT64_C(16) << 30)
+#define HEADROOM_SHARE    4
+#define METADATA_LEFT_MIN (UINT64_C(32) << 20)
+#define NUMBER_MAX        32
 
-uint64_t pool_layout_headroom(const struct statvfs *pool)
+static uint64_t headroom_of(uint64_t size)
 {
-    uint64_t share = (uint64_t)pool->f_blocks * pool->f_frsize / HEADROOM_SHARE;
+    uint64_t share = size / HEADROOM_SHARE;
 
     return share < HEADROOM_MIN ? HEADROOM_MIN : share > HEADROOM_MAX ? HEADROOM_MAX : share;
+}
+
+/* A figure of /sys/fs/btrfs/FSID/allocation. 0 without sysfs. */
+static uint64_t allocation(const struct btrfs_ioctl_fs_info_args *info, const char *name)
+{
+    struct buf path = {0}, text = {0};
+
+    buf_str(&path, "/sys/fs/btrfs/");
+    for (int i = 0; i < BTRFS_FSID_SIZE; i++)
+        buf_printf(&path, "%s%02x", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "",
+                   info->fsid[i]);
+    buf_printf(&path, "/allocation/%s", name);
+    uint64_t bytes = file_read(&text, buf_cstr(&path), NUMBER_MAX) == 0
+                         ? strtoull(buf_cstr(&text), NULL, 10)
+                         : 0;
+
+    buf_deinit(&path);
+    buf_deinit(&text);
+    return bytes;
+}
+
+static uint64_t minus(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+bool pool_layout_measure(const char *root, struct pool_space *ret)
+{
+    struct btrfs_ioctl_fs_info_args info = {0};
+    struct statvfs fs;
+    int fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0)
+        return false;
+    bool ok = ioctl(fd, BTRFS_IOC_FS_INFO, &info) == 0;
+    /* statvfs counts a buffered write only after writeback. In this order it may count twice, but is never missed. */
+    uint64_t buffered = ok ? allocation(&info, "data/bytes_may_use") : 0;
+
+    ok = ok && fstatvfs(fd, &fs) == 0;
+    close(fd);
+    if (!ok)
+        return false;
+    ret->size = (uint64_t)fs.f_blocks * fs.f_frsize;
+    ret->headroom = headroom_of(ret->size);
+    ret->metadata = allocation(&info, "metadata/total_bytes");
+    ret->unallocated = minus(ret->size, ret->metadata + allocation(&info, "data/total_bytes") +
+                                            allocation(&info, "system/total_bytes"));
+    uint64_t metadata_left =
+        minus(ret->metadata + ret->unallocated,
+              allocation(&info, "metadata/bytes_used") + allocation(&info, "global_rsv_size"));
+
+    /* Free space in chunks of data is of no use to metadata, and every write needs some of those. */
+    ret->left = metadata_left < METADATA_LEFT_MIN
+                    ? 0
+                    : minus((uint64_t)fs.f_bavail * fs.f_frsize, buffered);
+    return true;
 }
 
 const char *pool_layout_target(const char *path, struct arena *mem)

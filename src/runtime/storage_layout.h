@@ -11,8 +11,6 @@
 #include "base/arena.h"
 #include "base/ulid.h"
 
-#include <sys/statvfs.h>
-
 #define STORAGE_VOLUME_FILES "data"
 #define STORAGE_BLOB_FILE    "blob"
 
@@ -50,8 +48,16 @@ void storage_restrict(const char *data);
 #define POOL_PASSAGE     0711
 #define POOL_LINK_PREFIX "../" POOL_DIRECTORY "/"
 
-/* The free space below which a pool is enlarged. */
-uint64_t pool_layout_headroom(const struct statvfs *pool);
+struct pool_space {
+    uint64_t size;
+    uint64_t left;        /* what can still be written; data in the page cache count as written */
+    uint64_t headroom;    /* the pool is enlarged when less is left */
+    uint64_t metadata;    /* the size of the chunks for metadata; 0: unknown */
+    uint64_t unallocated; /* in no chunk yet */
+};
+
+/* Measures the btrfs file system at this path. False with errno, also if no btrfs is mounted there. */
+bool pool_layout_measure(const char *root, struct pool_space *ret);
 
 /* The target of a link into the pool, after POOL_LINK_PREFIX. In mem. NULL: the path is no such link. */
 const char *pool_layout_target(const char *path, struct arena *mem);

@@ -53,19 +53,18 @@ static void grow(struct pool_watch *w)
 void pool_watch_time(struct pool_watch *w, kith_time now_us)
 {
     struct arena mem = {0};
-    struct statvfs pool;
+    struct pool_space pool;
 
     if (now_us < pool_watch_deadline(w))
         return;
     if (access(arena_printf(&mem, "%s/data/" POOL_IMAGE, w->data), F_OK) != 0 ||
-        statvfs(arena_printf(&mem, "%s/data/" POOL_DIRECTORY, w->data), &pool) != 0) {
+        !pool_layout_measure(arena_printf(&mem, "%s/data/" POOL_DIRECTORY, w->data), &pool)) {
         w->next_us = now_us < w->wanted_us ? now_us + LOOK_MIN : 0;
     } else {
-        uint64_t left = (uint64_t)pool.f_bavail * pool.f_frsize;
-        kith_time pause_us = kith_time_min((kith_time)(left / BYTES_PER_US / 2), LOOK_MAX);
+        kith_time pause_us = kith_time_min((kith_time)(pool.left / BYTES_PER_US / 2), LOOK_MAX);
 
         w->next_us = now_us + (pause_us > LOOK_MIN ? pause_us : LOOK_MIN);
-        if (left < pool_layout_headroom(&pool) && !w->growing && now_us >= w->retry_us)
+        if (pool.left < pool.headroom && !w->growing && now_us >= w->retry_us)
             grow(w);
     }
     arena_deinit(&mem);

@@ -105,5 +105,37 @@ def full_disks_are_reported():
         expect("the standby has kept its last complete copy", bank.writers[2].found >= copied, True)
 
 
+def a_pool_grows_for_buffered_writes():
+    """Large extents take all chunks of a small pool, and data in the page cache take space before statvfs counts it."""
+    with CopyCluster(1) as cluster:
+        cluster.start().wait_alive(60)
+        service = cluster.bank("db").service(cluster.image, data={"copies": 1, "every": "1h"})
+        cluster.run("apply", cluster.service_file(service | {"run": {"image": cluster.image, "exec": ["sleep", "3000"]}}))
+        await_problem(cluster, "no other host can be a standby")
+        files = cluster.files("db")
+        for _ in range(3):
+            size = os.path.getsize(image := cluster.peers[0].pool + ".img")
+            sh("sync", "--file-system", files)
+            pool = os.statvfs(files)
+            sh("sh", "-c", 'head -c %d /dev/zero > "$0/%d"' % (pool.f_bavail * pool.f_frsize - (400 << 20), size), files)
+            wait("a larger pool", lambda: os.statvfs(files).f_blocks * pool.f_frsize > size, 15)  # noqa: B023
+        expect("the pool has not grown without need", os.path.getsize(image) < 4 << 30, True)
+
+
+def a_pass_waits_for_its_pool_to_grow():
+    """The lock on the size of the pool stands for a disk that is slow to allocate."""
+    with CopyCluster(2) as cluster:
+        bank, standby = start(cluster), cluster.peers[1]
+        sh("sh", "-c", 'yes | head -c 1500M > "$0/large"', cluster.files("db"))
+        cluster.deploy(bank, data=COPIES)
+        [incoming] = wait("the first pass", lambda: standby.in_pool("*/incoming/d"), 300, 0.02)
+        sh("flock", os.path.dirname(standby.pool), "sleep", "20")
+        expect("the pass has waited", os.path.exists(incoming), True)
+        volume = cluster.await_volume("db", "the end of a pass", lambda v: any(c["time"] or c["error"] for c in v["copies"]))
+        expect("the error of the first pass", [copy["error"] for copy in volume["copies"]], [""])
+        expect("the size of the copy", os.path.getsize(standby.in_pool("*/snap/*/d/*/data/large")[-1]), 1500 << 20)
+
+
 if __name__ == "__main__":
-    finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported))
+    finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported,
+                         a_pool_grows_for_buffered_writes, a_pass_waits_for_its_pool_to_grow))
