@@ -274,9 +274,9 @@ static bool grow(struct pool *p, const struct stat *image, uint64_t lacking, uin
     return more >= lacking || backup_job_has_room(p->job, p->above, lacking - more, "the pool");
 }
 
-/* mkfs.btrfs leaves one chunk of 8 MiB for metadata, and the kernel adds another only when that is full. By then large
- * extents, which fit badly into the small chunks of a small pool, can have taken all space for data. Writes then fail in
- * a half-empty pool. A balance replaces the chunk by one of full size. If it fails, the next reservation tries again. */
+/* mkfs.btrfs leaves one chunk of 8 MiB for metadata, and the kernel adds another only when that is full. Large extents
+ * fit badly into the chunks of a small pool, so by then data can have taken every chunk, and writes fail in a
+ * half-empty pool. A balance replaces the chunk by one of full size. If it fails, the next reservation tries again. */
 static void enlarge_metadata(struct pool *p)
 {
     struct btrfs_ioctl_balance_args args = {.flags = BTRFS_BALANCE_METADATA};

@@ -114,7 +114,7 @@ static int follow(const struct subprocess *p, pid_t pid, struct pollfd fds[POLLE
     int status = 0;
 
     while (texts[OUTPUT].len <= output_max && (!exited || more) && clock_now_us() < until_us) {
-        if (!exited && poll(fds, POLLED, LOOK_MS) > 0 && fds[INPUT].revents)
+        if (!exited && poll(fds, POLLED, LOOK_MS) > 0 && p->pace && fds[INPUT].revents)
             relay_some(p, relay, &fds[INPUT]);
         exited = exited || waitpid(pid, &status, WNOHANG) == pid;
         more = read_some(&fds[OUTPUT], &texts[OUTPUT]);
