@@ -133,9 +133,11 @@ bool pool_layout_measure(const char *root, struct pool_space *ret)
     if (fd < 0)
         return false;
     bool ok = ioctl(fd, BTRFS_IOC_FS_INFO, &info) == 0;
-    /* statvfs counts a buffered write only after writeback. In this order it may count twice, but is never missed. */
-    uint64_t buffered = ok ? allocation(&info, "data/bytes_may_use") : 0;
+    /* The space of a write is in bytes_may_use until writeback, then in bytes_reserved, and in statvfs as late as the
+     * next commit. Read in this order, it may count twice but is never missed. */
+    uint64_t uncommitted = allocation(&info, "data/bytes_may_use");
 
+    uncommitted += allocation(&info, "data/bytes_reserved");
     ok = ok && fstatvfs(fd, &fs) == 0;
     close(fd);
     if (!ok)
@@ -152,7 +154,7 @@ bool pool_layout_measure(const char *root, struct pool_space *ret)
     /* Free space in chunks of data is of no use to metadata, and every write needs some of those. */
     ret->left = metadata_left < METADATA_LEFT_MIN
                     ? 0
-                    : minus((uint64_t)fs.f_bavail * fs.f_frsize, buffered);
+                    : minus((uint64_t)fs.f_bavail * fs.f_frsize, uncommitted);
     return true;
 }
 

@@ -50,7 +50,7 @@ void storage_restrict(const char *data);
 
 struct pool_space {
     uint64_t size;
-    uint64_t left;        /* what can still be written; data in the page cache count as written */
+    uint64_t left;        /* what can still be written; uncommitted writes have taken their space */
     uint64_t headroom;    /* the pool is enlarged when less is left */
     uint64_t metadata;    /* the size of the chunks for metadata; 0: unknown */
     uint64_t unallocated; /* in no chunk yet */

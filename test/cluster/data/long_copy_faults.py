@@ -105,21 +105,21 @@ def full_disks_are_reported():
         expect("the standby has kept its last complete copy", bank.writers[2].found >= copied, True)
 
 
-def a_pool_grows_for_buffered_writes():
-    """Large extents take all chunks of a small pool, and data in the page cache take space before statvfs counts it."""
+def a_pool_grows_for_uncommitted_writes():
+    """Large extents take all chunks of a small pool, and statvfs counts a write only when btrfs commits, up to 30 s later."""
     with CopyCluster(1) as cluster:
         cluster.start().wait_alive(60)
         service = cluster.bank("db").service(cluster.image, data={"copies": 1, "every": "1h"})
         cluster.run("apply", cluster.service_file(service | {"run": {"image": cluster.image, "exec": ["sleep", "3000"]}}))
         await_problem(cluster, "no other host can be a standby")
         files = cluster.files("db")
-        for _ in range(3):
-            size = os.path.getsize(image := cluster.peers[0].pool + ".img")
+        image = cluster.peers[0].pool + ".img"
+        for n, mode in enumerate(("oflag=direct", "conv=notrunc", "conv=notrunc", "conv=fdatasync")):
             sh("sync", "--file-system", files)
-            pool = os.statvfs(files)
-            sh("sh", "-c", 'head -c %d /dev/zero > "$0/%d"' % (pool.f_bavail * pool.f_frsize - (400 << 20), size), files)
-            wait("a larger pool", lambda: os.statvfs(files).f_blocks * pool.f_frsize > size, 15)  # noqa: B023
-        expect("the pool has not grown without need", os.path.getsize(image) < 4 << 30, True)
+            size, pool = os.path.getsize(image), os.statvfs(files)
+            sh("dd", "if=/dev/zero", "of=%s/%d" % (files, n), "bs=1M", "count=%d" % ((pool.f_bavail * pool.f_frsize >> 20) - 400), mode)
+            wait("a larger pool after " + mode, lambda: os.statvfs(files).f_blocks * pool.f_frsize > size, 15)  # noqa: B023
+        expect("the pool has not grown without need", os.path.getsize(image) < 5 << 30, True)
 
 
 def a_pass_waits_for_its_pool_to_grow():
@@ -138,4 +138,4 @@ def a_pass_waits_for_its_pool_to_grow():
 
 if __name__ == "__main__":
     finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported,
-                         a_pool_grows_for_buffered_writes, a_pass_waits_for_its_pool_to_grow))
+                         a_pool_grows_for_uncommitted_writes, a_pass_waits_for_its_pool_to_grow))
